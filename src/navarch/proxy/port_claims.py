@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Any
 
-from navarch.proxy import nft
+from navarch.kernel import nft
 from navarch.proxy.services import Frontend
 
 MAP = "node-ports"

@@ -14,9 +14,10 @@ from navarch.client.counted import RequestCounts, counted
 from navarch.client.informer import Informer, InformerFactory
 from navarch.client.interface import Client
 from navarch.controlloop.event_recorder import Recorder
+from navarch.kernel import nft
 from navarch.machinery.clock import Timer, World
 from navarch.machinery.types import Key, Obj, key_of
-from navarch.proxy import conntrack, nft, port_claims, routes, rules
+from navarch.proxy import conntrack, port_claims, routes, rules
 from navarch.proxy.health import Health, HealthCheck, HealthServers, health_check
 from navarch.proxy.services import (
     Frontend,

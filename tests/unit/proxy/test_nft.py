@@ -10,7 +10,7 @@ import pytest
 
 BUSY = """
 import os, resource
-from navarch.proxy import nft
+from navarch.kernel import nft
 most = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
 resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
 nft.apply("add table ip few")
