@@ -26,7 +26,7 @@ import uvloop
 from bench.report import Report, write_json
 from navarch.apiserver.server import ApiServer
 from navarch.client.resources import DAEMON_SETS, DEPLOYMENTS, JOBS
-from navarch.cluster.gc_tuning import GC_THRESHOLDS
+from navarch.host.gc_tuning import GC_THRESHOLDS
 from navarch.machinery.clock import RealWorld
 from navarch.machinery.types import GroupResource
 from navarch.store.sqlite import SqliteStore

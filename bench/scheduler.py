@@ -40,7 +40,7 @@ from navarch.apiserver.server import ApiServer
 from navarch.client.http import HttpClient
 from navarch.client.interface import Client, Resource
 from navarch.client.resources import NAMESPACES, NODES, PODS
-from navarch.cluster.gc_tuning import GC_THRESHOLDS
+from navarch.host.gc_tuning import GC_THRESHOLDS
 from navarch.machinery.clock import RealWorld
 from navarch.machinery.errors import StatusError
 from navarch.machinery.types import Obj

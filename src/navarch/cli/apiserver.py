@@ -145,7 +145,8 @@ def command(
     releases.serve(kubernetes_version)
     from navarch.apiserver.config import ApiServerConfig
     from navarch.cluster import data_format, pki
-    from navarch.cluster.controlplane import ServingConfig, Standalone, run_until_stopped, serve_standalone
+    from navarch.cluster.controlplane import ServingConfig, Standalone, serve_standalone
+    from navarch.host.daemon import run_until_stopped
     from navarch.testing.inprocess import hollow_nodes
 
     _check(service_cluster_ip_range, tls_cert_file, tls_private_key_file)

@@ -233,7 +233,7 @@ def component_options(name: str, port: int) -> Callable[[F], F]:
 
 def agent_options(function: F) -> F:
     """--kubeconfig, --node-name and --node-ip of what runs on a node. The machine's own name and address are the defaults."""
-    from navarch.cluster import hostname
+    from navarch.host import hostname
 
     for option in (
         click.option(

@@ -20,7 +20,8 @@ def command(name: str, state_root: Path, run_root: Path) -> None:
     from navarch.apiserver.outbound.reverse_proxy import KubeletAccess
     from navarch.cluster import data_format, listen_address, pki
     from navarch.cluster.apiserver_files import AccessFiles, BadFile, with_front_proxy
-    from navarch.cluster.controlplane import ServingConfig, run_until_stopped, serve_cluster
+    from navarch.cluster.controlplane import ServingConfig, serve_cluster
+    from navarch.host.daemon import run_until_stopped
 
     config = existing(name, state_root, run_root)
     releases.serve(config.kubernetes_version)

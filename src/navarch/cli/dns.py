@@ -35,9 +35,8 @@ def command(
 ) -> None:
     """Run the cluster DNS server, at a node's address."""
     from navarch.client.http import HttpClient
-    from navarch.cluster.agents import run_agent
-    from navarch.cluster.controlplane import run_until_stopped
     from navarch.dns.server import DnsConfig, DnsServer
+    from navarch.host.daemon import run_agent, run_until_stopped
     from navarch.machinery.clock import RealWorld
 
     networks = tuple(network.strip() for network in clients.split(","))

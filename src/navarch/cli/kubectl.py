@@ -60,7 +60,7 @@ def _own_file(config: ClusterConfig) -> Path:
     import yaml
 
     from navarch.cluster import pki
-    from navarch.cluster.files import write_atomically
+    from navarch.host.files import write_atomically
 
     path = config.state / "admin.kubeconfig"
     write_atomically(path, yaml.safe_dump(pki.admin_kubeconfig(config), sort_keys=False))

@@ -115,8 +115,7 @@ def command(
     """Run the node agent against an API server and a container runtime. The pod network (CNI) is the runtime's."""
     from navarch.client.http import HttpClient
     from navarch.client.kubeconfig import load
-    from navarch.cluster.agents import run_agent
-    from navarch.cluster.controlplane import run_until_stopped
+    from navarch.host.daemon import run_agent, run_until_stopped
     from navarch.kubelet import credential_providers
     from navarch.kubelet.agent import KubeletAgent
     from navarch.kubelet.build import build
@@ -172,7 +171,7 @@ def command(
 def _serving(places: Places, config: KubeletConfig) -> TlsConfig:
     """Returns what the kubelet's server proves itself with: where nothing is given, what it signs itself."""
     from navarch.cluster.certificates import Authority
-    from navarch.cluster.files import write_atomically
+    from navarch.host.files import write_atomically
     from navarch.http.tls import TlsConfig
 
     if places.certificate and places.key:

@@ -15,8 +15,8 @@ from navarch.cli.common import cluster_options, existing
 def command(name: str, state_root: Path, run_root: Path) -> None:
     """Run kubelet, proxy and DNS in one process (used by `up`)."""
     gc.disable()  # until `run_until_stopped`: what is imported is there to stay
-    from navarch.cluster.controlplane import run_until_stopped
     from navarch.cluster.node import run
+    from navarch.host.daemon import run_until_stopped
     from navarch.kubelet.credential_providers import BadConfiguration
 
     config = existing(name, state_root, run_root)

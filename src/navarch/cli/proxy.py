@@ -40,8 +40,7 @@ def command(
 ) -> None:
     """Run the service proxy of a node: Services become nftables rules."""
     from navarch.client.http import HttpClient
-    from navarch.cluster.agents import run_agent
-    from navarch.cluster.controlplane import run_until_stopped
+    from navarch.host.daemon import run_agent, run_until_stopped
     from navarch.machinery.clock import RealWorld
     from navarch.proxy.proxy import Proxy, ProxyConfig
     from navarch.proxy.rules import Settings

@@ -42,7 +42,7 @@ class Address(click.ParamType[str]):
     name = "ADDRESS"
 
     def convert(self, value: str, param: click.Parameter | None, ctx: click.Context | None) -> str:
-        from navarch.cluster import hostname
+        from navarch.host import hostname
 
         own = ["127.0.0.1", "0.0.0.0", *hostname.addresses()]
         if value not in own:
@@ -99,8 +99,8 @@ def command(
     Its context becomes the current one of your kubeconfig.
     """
     from navarch.cluster import lifecycle
-    from navarch.cluster.platform import MissingError
     from navarch.cluster.progress import Progress
+    from navarch.host.platform import MissingError
 
     say = (lambda _: None) if quiet else click.echo
     name = name or DEFAULT_NAME

@@ -17,8 +17,8 @@ from navarch.client.interface import Client
 from navarch.client.kubeconfig import load
 from navarch.cluster import workqueue_metrics
 from navarch.cluster.component_server import Component, ComponentServer, own_serving
-from navarch.cluster.controlplane import run_until_stopped
 from navarch.controlloop.leader_election import Election, Elector
+from navarch.host.daemon import run_until_stopped
 from navarch.machinery.clock import RealWorld, World
 from navarch.machinery.errors import StatusError
 

@@ -10,7 +10,6 @@ import asyncio
 import contextlib
 import gc
 import logging
-import signal
 from collections.abc import Awaitable, Callable, Coroutine
 from dataclasses import dataclass
 from pathlib import Path
@@ -25,8 +24,7 @@ from navarch.client.http import HttpClient
 from navarch.client.interface import Client
 from navarch.cluster import pki, why, workqueue_metrics
 from navarch.cluster.component_server import Component, ComponentServer, Serving
-from navarch.cluster.files import write_atomically
-from navarch.cluster.gc_tuning import collect_rarely, give_back
+from navarch.host.files import write_atomically
 from navarch.http.server import Limits, Server, serve
 from navarch.http.tls import TlsConfig
 from navarch.machinery.clock import RealWorld, World
@@ -207,25 +205,6 @@ class ControlPlane:
             await self.scheduler.stop()
         if self.controllers is not None:
             await self.controllers.stop()
-
-
-def run_until_stopped(main: Callable[[asyncio.Event], Coroutine[Any, Any, None]]) -> None:
-    """Runs `main` on a fresh event loop; SIGTERM and SIGINT set the event it is given."""
-    import uvloop
-
-    collect_rarely()
-    give_back()
-    logging.basicConfig(level=logging.INFO, format="%(asctime)s %(levelname).1s %(name)s: %(message)s")
-
-    async def run() -> None:
-        stop_event = asyncio.Event()
-        loop = asyncio.get_running_loop()
-        for number in (signal.SIGTERM, signal.SIGINT):
-            loop.add_signal_handler(number, stop_event.set)
-        await main(stop_event)
-
-    with contextlib.suppress(KeyboardInterrupt):
-        uvloop.run(run())
 
 
 class Nodes(Protocol):

@@ -9,8 +9,8 @@ import shlex
 import subprocess
 
 from navarch.cluster.config import ClusterConfig
-from navarch.cluster.files import write_atomically
-from navarch.cluster.platform import program
+from navarch.host.files import write_atomically
+from navarch.host.platform import program
 
 GIVES_HOME = (1, 20)
 """The first release that does it itself."""

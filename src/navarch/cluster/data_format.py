@@ -13,7 +13,7 @@ from pathlib import Path
 from typing import Any
 
 from navarch import __version__
-from navarch.cluster.files import write_atomically
+from navarch.host.files import write_atomically
 
 CURRENT = 1
 FILE = "format.json"

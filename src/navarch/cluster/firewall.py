@@ -10,7 +10,7 @@ import subprocess
 from collections.abc import Iterator
 
 from navarch.cluster.config import ClusterConfig
-from navarch.cluster.platform import SEARCH_PATH
+from navarch.host.platform import SEARCH_PATH
 
 DROPPING = {"-P FORWARD DROP": "FORWARD", "-P INPUT DROP": "INPUT"}
 """Line of `iptables -S` -> the chain it speaks of."""

@@ -11,7 +11,7 @@ from typing import Any, NamedTuple
 import yaml
 
 from navarch.cluster.config import DEFAULT_NAME, ClusterConfig
-from navarch.cluster.files import write_atomically
+from navarch.host.files import write_atomically
 from navarch.machinery.types import Obj
 
 SECTIONS = ("clusters", "users", "contexts")

@@ -8,12 +8,13 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
-from navarch.cluster import kubeconfig, node_paths, pki, ports, preload, processes, runtime, state, teardown
+from navarch.cluster import kubeconfig, node_paths, pki, preload, processes, runtime, state, teardown
 from navarch.cluster.adminapi import AdminApi
 from navarch.cluster.config import ClusterConfig
-from navarch.cluster.files import private_folder
 from navarch.cluster.progress import Progress, Step
 from navarch.cluster.state import ClusterError
+from navarch.host import ports
+from navarch.host.files import private_folder
 from navarch.images.debian import PackageError
 from navarch.kubelet.volumes.folders import remove_all
 

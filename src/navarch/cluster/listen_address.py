@@ -9,10 +9,10 @@ from __future__ import annotations
 import ipaddress
 import subprocess
 
-from navarch.cluster import hostname
 from navarch.cluster.config import LOOPBACK, ClusterConfig
-from navarch.cluster.platform import program
-from navarch.cluster.ports import ANY
+from navarch.host import hostname
+from navarch.host.platform import program
+from navarch.host.ports import ANY
 
 
 def addresses(config: ClusterConfig) -> list[str]:

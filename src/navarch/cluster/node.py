@@ -8,12 +8,13 @@ from contextlib import suppress
 from dataclasses import replace
 
 from navarch.client.http import HttpClient
-from navarch.cluster import firewall, hostname, pki, preload, runtime, shims, storage
+from navarch.cluster import firewall, pki, preload, runtime, shims, storage
 from navarch.cluster.addons import Addons
-from navarch.cluster.agents import run_agent
 from navarch.cluster.config import ClusterConfig
 from navarch.cluster.node_paths import CONTAINER_LOGS, KUBELET, POD_LOGS
 from navarch.dns.server import DnsConfig, DnsServer
+from navarch.host import hostname
+from navarch.host.daemon import run_agent
 from navarch.http.tls import TlsConfig
 from navarch.kubelet import configuration, credential_providers
 from navarch.kubelet.build import build

@@ -9,10 +9,10 @@ from dataclasses import dataclass
 from functools import cached_property
 from pathlib import Path
 
-from navarch.cluster import hostname
 from navarch.cluster.certificates import Authority, new_key_pem
 from navarch.cluster.config import ClusterConfig
-from navarch.cluster.files import write_atomically
+from navarch.host import hostname
+from navarch.host.files import write_atomically
 from navarch.machinery.types import Obj
 
 FRONT_PROXY = "front-proxy-client"

@@ -20,7 +20,7 @@ from typing import NamedTuple
 
 from navarch.cluster import firewall
 from navarch.cluster.config import ClusterConfig
-from navarch.cluster.platform import SEARCH_PATH, missing_packages
+from navarch.host.platform import SEARCH_PATH, missing_packages
 
 CAPABILITIES = {0: "CHOWN", 1: "DAC_OVERRIDE", 12: "NET_ADMIN", 13: "NET_RAW", 18: "SYS_CHROOT", 21: "SYS_ADMIN"}
 """Bit -> capability that containers cannot be made without."""

@@ -21,8 +21,8 @@ from typing import Any
 import orjson
 
 from navarch.cluster.config import ClusterConfig
-from navarch.cluster.files import write_atomically
 from navarch.cluster.runtime import PAUSE_IMAGE, ctr
+from navarch.host.files import write_atomically
 from navarch.images.recipes import build, fingerprint
 
 DEFAULT_REGISTRY = "registry-1.docker.io"

@@ -11,9 +11,9 @@ from pathlib import Path
 
 from navarch.cluster import node_paths, runtime, systemd
 from navarch.cluster.config import ClusterConfig
-from navarch.cluster.files import private_folder
-from navarch.cluster.platform import SEARCH_PATH, hybrid_cgroup_mount, program
-from navarch.cluster.supervisor import Child, Process, supervise
+from navarch.host.files import private_folder
+from navarch.host.platform import SEARCH_PATH, hybrid_cgroup_mount, program
+from navarch.host.supervisor import Child, Process, supervise
 
 CONTAINERD, CONTROL_PLANE, NODE, SUPERVISOR = "containerd", "control-plane", "node", "supervisor"
 

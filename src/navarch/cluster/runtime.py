@@ -8,8 +8,8 @@ import orjson
 
 from navarch.cluster import crun
 from navarch.cluster.config import ClusterConfig
-from navarch.cluster.files import write_atomically
-from navarch.cluster.platform import cni_directory, program
+from navarch.host.files import write_atomically
+from navarch.host.platform import cni_directory, program
 from navarch.kubelet import apparmor
 from navarch.kubelet.cgroup_tree import SYSTEMD
 

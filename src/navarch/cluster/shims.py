@@ -17,7 +17,7 @@ from pathlib import Path
 
 from navarch.cluster import runtime
 from navarch.cluster.config import ClusterConfig
-from navarch.cluster.supervisor import Process
+from navarch.host.supervisor import Process
 from navarch.kubelet.volumes import mounting
 
 KILL_SECONDS = 5.0

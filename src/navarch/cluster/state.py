@@ -14,9 +14,10 @@ from pathlib import Path
 
 import orjson
 
-from navarch.cluster import data_format, ports
+from navarch.cluster import data_format
 from navarch.cluster.config import DEFAULT_NAME, RUN_ROOT, STATE_ROOT, ClusterConfig
-from navarch.cluster.files import write_atomically
+from navarch.host import ports
+from navarch.host.files import write_atomically
 
 MAX_CLUSTERS = 20
 FIRST_API_PORT = 6443

@@ -9,7 +9,7 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 
 from navarch.cluster.config import ClusterConfig
-from navarch.cluster.files import write_atomically
+from navarch.host.files import write_atomically
 
 UNITS = Path("/etc/systemd/system")
 PROXIES = ("http_proxy", "https_proxy", "all_proxy", "no_proxy")

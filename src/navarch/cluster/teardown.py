@@ -9,8 +9,8 @@ from pathlib import Path
 
 from navarch.cluster import firewall, listen_address, processes, shims, systemd
 from navarch.cluster.config import ClusterConfig
-from navarch.cluster.platform import program
-from navarch.cluster.supervisor import Process
+from navarch.host.platform import program
+from navarch.host.supervisor import Process
 from navarch.kubelet.cgroup_tree import SYSTEMD, unit
 
 CGROUP_ROOT = Path("/sys/fs/cgroup")

@@ -27,7 +27,7 @@ from navarch.apiserver.storage.mutation_detector import detect_mutations
 from navarch.client.interface import Client
 from navarch.cluster.config import ClusterConfig
 from navarch.cluster.controlplane import ControlPlane
-from navarch.cluster.gc_tuning import collect_rarely
+from navarch.host.gc_tuning import collect_rarely
 from navarch.sim import virtual_time
 from navarch.sim.faults import CHAOS, NO_FAULTS, FaultyClient, FaultyLink
 from navarch.sim.hollow_nodes import HollowNodes, Shape

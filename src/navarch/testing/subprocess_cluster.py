@@ -17,7 +17,7 @@ from navarch.testing.options import Options
 
 
 async def live(directory: Path, options: Options) -> None:
-    from navarch.cluster.gc_tuning import collect_rarely
+    from navarch.host.gc_tuning import collect_rarely
     from navarch.testing.inprocess import served
 
     ended = asyncio.Event()

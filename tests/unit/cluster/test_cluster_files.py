@@ -16,7 +16,7 @@ import yaml
 
 from navarch.cluster import kubeconfig, processes, state
 from navarch.cluster.config import ClusterConfig
-from navarch.cluster.supervisor import Process
+from navarch.host.supervisor import Process
 
 ADMIN: dict[str, Any] = {
     "apiVersion": "v1",

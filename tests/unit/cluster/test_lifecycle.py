@@ -14,7 +14,7 @@ from navarch.cluster.lifecycle import wait_until_ready
 from navarch.cluster.processes import NODE, SUPERVISOR
 from navarch.cluster.progress import Step
 from navarch.cluster.state import ClusterError
-from navarch.cluster.supervisor import Process
+from navarch.host.supervisor import Process
 
 
 @pytest.fixture

@@ -10,8 +10,8 @@ from typing import Any
 
 import pytest
 
-from navarch.cluster import platform
 from navarch.cluster.preflight import TRIALS, Machine, dropping_chains, judge
+from navarch.host import platform
 
 
 def test_a_machine_that_lacks_nothing_is_told_nothing() -> None:
@@ -82,7 +82,7 @@ table inet other {
 def test_it_is_told_before_anything_is_installed() -> None:
     """`script/setup` asks first of all; -S leaves out every package but Python's own."""
     environment = {"PYTHONPATH": str(Path(__file__).parents[3] / "src")}
-    command = [sys.executable, "-S", "-c", "import navarch.cluster.preflight, navarch.cluster.platform"]
+    command = [sys.executable, "-S", "-c", "import navarch.cluster.preflight, navarch.host.platform"]
     subprocess.run(command, env=environment, check=True)
 
 

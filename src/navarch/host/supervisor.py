@@ -19,7 +19,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
-from navarch.cluster.files import write_atomically
+from navarch.host.files import write_atomically
 
 FIRST_BACKOFF, MAX_BACKOFF = 0.2, 10.0
 STABLE_SECONDS = 10.0

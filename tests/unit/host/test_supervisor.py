@@ -8,12 +8,12 @@ from pathlib import Path
 
 from tests.support.harness import wait_for
 
-from navarch.cluster.supervisor import LOG_BYTES, Process, rotate
+from navarch.host.supervisor import LOG_BYTES, Process, rotate
 
 SUPERVISOR = """
 import sys
 from pathlib import Path
-from navarch.cluster.supervisor import Child, supervise
+from navarch.host.supervisor import Child, supervise
 
 here = Path(sys.argv[1])
 supervise([Child("sleeper", ["sleep", "60"], here / "run", here / "logs")], here / "supervisor.pid")

@@ -9,7 +9,7 @@ import pytest
 
 CHURN = """
 import sys
-from navarch.cluster.gc_tuning import give_back
+from navarch.host.gc_tuning import give_back
 
 def resident():
     return int(open("/proc/self/statm").read().split()[1]) * 4096 >> 20
@@ -34,7 +34,7 @@ def test_large_buffers_leave_nothing_behind() -> None:
 
 SMALLER = """
 import time
-from navarch.cluster import gc_tuning as memory
+from navarch.host import gc_tuning as memory
 
 def resident():
     return int(open("/proc/self/statm").read().split()[1]) * 4096 >> 20

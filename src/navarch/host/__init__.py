@@ -1,0 +1,1 @@
+"""The machine that Navarch runs on: its files, programs, ports, addresses and processes. It knows nothing of Kubernetes."""
