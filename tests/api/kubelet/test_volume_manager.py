@@ -349,3 +349,15 @@ def test_what_is_mounted_is_never_removed(tmp_path: Path) -> None:
     mounting.unmount_below(place)
     remove(tmp_path / "pods")
     assert not (tmp_path / "pods").exists() and (tmp_path / "data" / "file").exists()
+
+
+async def test_a_volume_that_fails_does_not_keep_the_next_from_being_renewed(node: Node) -> None:
+    made = pod({"name": "a", "configMap": {"name": "a"}}, {"name": "b", "configMap": {"name": "b"}})
+    node.config("a", key="old")
+    node.config("b", key="old")
+    found = await node.manager.mount(made)
+    del node.objects["ConfigMap", "a"]
+    node.config("b", key="new")
+    with pytest.raises(VolumeError, match='for volume "a"'):
+        await node.manager.mount(made)
+    assert [Path(found[name].path, "key").read_text() for name in "ab"] == ["old", "new"]

@@ -87,15 +87,18 @@ class VolumeManager:
         """(pod uid, volume): what a driver has made for the pod alone."""
 
     async def mount(self, pod: Obj) -> Mapping[str, HostVolume]:
-        """Makes what is missing and renews what is stale. Raises VolumeError."""
+        """Makes what is missing and renews what is stale. Raises VolumeError for the first volume that fails, after all
+        were tried: the pod's token must not expire because another volume is in trouble."""
         found: dict[str, HostVolume] = {}
+        failures: list[str] = []
         for volume in pod["spec"].get("volumes") or []:
             try:
                 with self._measures.mounting(volume):
                     found[volume["name"]] = await self._one(pod, volume)
             except (VolumeError, OSError) as error:
-                text = f'MountVolume.SetUp failed for volume "{volume["name"]}" : {error}'
-                raise VolumeError(text) from None
+                failures.append(f'MountVolume.SetUp failed for volume "{volume["name"]}" : {error}')
+        if failures:
+            raise VolumeError(failures[0])
         return found
 
     def container_mounts(
