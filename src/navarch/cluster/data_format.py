@@ -30,7 +30,9 @@ def check(folder: Path) -> int:
     """Returns the folder's format, and changes nothing. Raises FormatError where it is newer than this Navarch."""
     try:
         kept: Any = json.loads((folder / FILE).read_bytes())
-        number, since = int(kept["format"]), str(kept["since"])
+        number, since = kept["format"], str(kept["since"])
+        if type(number) is not int or number < 1:
+            raise ValueError(number)
     except FileNotFoundError:
         return 1 if any((folder / name).exists() for name in (DATABASE, "cluster.json")) else CURRENT
     except (ValueError, KeyError, TypeError):

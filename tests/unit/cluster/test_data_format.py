@@ -69,3 +69,10 @@ def test_a_number_that_cannot_be_read_is_no_number(tmp_path: Path) -> None:
     (tmp_path / "format.json").write_text("{")
     with pytest.raises(FormatError, match=r"format.json cannot be read"):
         data_format.prepare(tmp_path)
+
+
+@pytest.mark.parametrize("number", ["0", "-1", "1e999", "1.5", "true"])
+def test_a_number_that_no_format_can_have_is_refused(tmp_path: Path, number: str) -> None:
+    (tmp_path / "format.json").write_text(f'{{"format": {number}, "since": "0.1.0"}}')
+    with pytest.raises(FormatError, match=r"format.json cannot be read"):
+        data_format.prepare(tmp_path)
