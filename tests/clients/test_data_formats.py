@@ -18,6 +18,7 @@ from tests.support.harness import wait_for
 from tests.support.processes import Processes
 
 from navarch import __version__
+from navarch.cli.common import existing
 from navarch.cluster import data_format, state
 from navarch.cluster.certificates import Authority
 
@@ -84,6 +85,14 @@ def test_a_newer_folder_is_refused_untouched(command: tuple[str, ...], tmp_path:
     assert f"has format 99, and Navarch {__version__} knows formats up to {data_format.CURRENT}" in done.stderr
     assert "Use Navarch 7.1.0 or newer" in done.stderr
     assert digests(folder) == before
+
+
+def test_a_named_cluster_is_found_beside_a_newer_one(tmp_path: Path) -> None:
+    for name in ("old", "new"):
+        (tmp_path / name).mkdir()
+        laid_out(KEPT[0], tmp_path / name)
+    (tmp_path / "new" / data_format.FILE).write_text('{"format": 99, "since": "7.1.0"}')
+    assert existing("old", tmp_path, tmp_path / "run").name == "old"
 
 
 def digests(folder: Path) -> dict[str, str]:

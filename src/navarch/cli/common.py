@@ -65,6 +65,8 @@ def cluster_options(function: F, default: str = "that of the current context, or
 
 def existing(name: str, state_root: Path, run_root: Path) -> ClusterConfig:
     """The configuration of the cluster that is meant, or a clear way out."""
+    if name and "/" not in name and (named := state.load(name, state_root, run_root)):
+        return named  # whatever the folders of the others hold
     clusters = {config.name: config for config in state.all_clusters(state_root, run_root)}
     if found := clusters.get(name or _meant(clusters)):
         return found

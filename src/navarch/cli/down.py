@@ -37,9 +37,9 @@ def command(name: str, state_root: Path, run_root: Path, keep_data: bool, quiet:
         config = state.load(name, state_root, run_root) or state.bereft(name, state_root, run_root)
         if config is not None:
             lifecycle.down(config, Progress(say), keep_data)
-        others = [other.name for other in state.all_clusters(state_root, run_root) if other.name != name]
+        others = [] if config else [other.name for other in state.all_clusters(state_root, run_root)]
     say(f"Cluster {name} is down." if config else f"There is no cluster {name}.")
     if config and keep_data:
         say(f"Its data is kept: {command_for('up', name)} brings it back.")
-    if others and not config:
+    if others:
         say(f"There is: {', '.join(others)} ({command_for('down', others[0])})")
