@@ -83,7 +83,7 @@ def at_rest(made: Obj, found: PodRuntime) -> PodRuntime:
     """Plans, and does what is planned, until there is nothing to do; the pod's status follows."""
     for _ in range(STEPS):
         up = frozenset(each.id for each in found.all() if each.running)
-        made["status"] = pod_status(made, found, View(100.0, "h", ready=up, started=up))
+        made["status"] = pod_status(made, found, View(100.0, ("h",), ready=up, started=up))
         over = made["status"]["phase"] in TERMINAL
         steps = plan(made, found, PodConditions(100.0, started=up, terminal=over))
         assert not (over and steps.starts), "what is over does not start again"

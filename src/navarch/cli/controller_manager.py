@@ -17,7 +17,7 @@ from navarch.cli.common import component_options, gate_option, kubernetes_versio
     "--cluster-cidr",
     default="10.244.0.0/16",
     show_default=True,
-    metavar="CIDR",
+    metavar="CIDR[,CIDR]",
     help="The pod range; each node gets a share.",
 )
 @click.option(
@@ -69,6 +69,10 @@ def command(
     signing = (certificate.read_bytes(), key.read_bytes()) if certificate and key else None
     accounts = kubeconfig if use_service_account_credentials else None
     part = Controllers(
-        cluster_cidr, root_ca, signing, features.parse(feature_gates, release=kubernetes_version), accounts
+        tuple(cluster_cidr.split(",")),
+        root_ca,
+        signing,
+        features.parse(feature_gates, release=kubernetes_version),
+        accounts,
     )
     run_component(kubeconfig, "kube-controller-manager", leader_elect, part, secure_port)

@@ -127,7 +127,7 @@ def command(
     os.umask(0o022)  # containers that run as others read what is made for them
     config = KubeletConfig(
         node_name=node_name,
-        node_ip=node_ip,
+        node_ips=tuple(node_ip.split(",")),
         root=root_dir,
         log_root=pod_logs_dir,
         cgroups=CgroupTree(cgroup_root.rstrip("/"), cgroup_driver),
@@ -178,7 +178,9 @@ def _serving(places: Places, config: KubeletConfig) -> TlsConfig:
         return TlsConfig(certificate=places.certificate, key=places.key)
     certificate, key = (config.root / "pki" / name for name in ("kubelet.crt", "kubelet.key"))
     if not (certificate.exists() and key.exists()):
-        made = Authority.new(f"{config.node_name}-ca").server(config.node_name, [config.node_name], [config.node_ip])
+        made = Authority.new(f"{config.node_name}-ca").server(
+            config.node_name, [config.node_name], list(config.node_ips)
+        )
         write_atomically(key, made[1])
         write_atomically(certificate, made[0], 0o644)
     return TlsConfig(certificate=certificate, key=key)

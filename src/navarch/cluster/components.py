@@ -38,7 +38,7 @@ class Part(Protocol):
 class Controllers:
     """All controllers."""
 
-    pod_cidr: str
+    pod_cidrs: tuple[str, ...]
     root_ca: str
     signing: tuple[bytes, bytes] | None = None
     """The certificate and the key (PEM) that sign others."""

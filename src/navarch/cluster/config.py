@@ -160,6 +160,10 @@ class ClusterConfig:
         return self.pod_range or f"10.{244 - self.index}.0.0/16"
 
     @property
+    def pod_cidrs(self) -> tuple[str, ...]:
+        return (self.pod_cidr,)
+
+    @property
     def service_cidr(self) -> str:
         return self.service_range or f"10.{96 + self.index}.0.0/16"
 

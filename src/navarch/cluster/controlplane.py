@@ -161,7 +161,7 @@ class ControlPlane:
         scheduler: bool = True,
         signing: tuple[bytes, bytes] | None = None,
     ) -> None:
-        """`config` has the cluster's `pod_cidr`; `signing` is the certificate and the key that sign others."""
+        """`config` has the cluster's `pod_cidrs`; `signing` is the certificate and the key that sign others."""
         why.serve(self._server, self)
         async with (
             asyncio.TaskGroup() as group
@@ -226,7 +226,7 @@ class Standalone:
     scheduler: bool
     nodes: Callable[[ApiServer], Nodes] | None = None
     """Makes nodes that need no machine."""
-    pod_cidr: str = "10.244.0.0/16"
+    pod_cidrs: tuple[str, ...] = ("10.244.0.0/16",)
 
 
 async def serve_standalone(

@@ -48,7 +48,7 @@ def kubelet_config(config: ClusterConfig, node_ip: str) -> KubeletConfig:
     """Raises BadConfiguration where the cluster's kubelet.yaml, or its credential providers, cannot be followed."""
     made = KubeletConfig(
         node_name=hostname.node_name(),
-        node_ip=node_ip,
+        node_ips=(node_ip,),
         root=KUBELET,
         log_root=POD_LOGS,
         log_links=CONTAINER_LOGS,

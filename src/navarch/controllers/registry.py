@@ -75,7 +75,7 @@ class Config(Protocol):
     """The part of a cluster's configuration that controllers need (ClusterConfig has it)."""
 
     @property
-    def pod_cidr(self) -> str: ...
+    def pod_cidrs(self) -> tuple[str, ...]: ...
 
 
 @dataclass(frozen=True, slots=True)
@@ -122,7 +122,7 @@ def all_controllers(
         Entry(NodeLifecycleController(world), "node-controller", 8),
         Entry(TaintEvictionController(world), "node-controller", 8),
         Entry(TtlController(), "ttl-controller"),
-        Entry(NodeIpamController(config.pod_cidr), "node-controller", 1),
+        Entry(NodeIpamController(config.pod_cidrs), "node-controller", 1),
         Entry(PodGcController(world), "pod-garbage-collector", 5),
         Entry(ClusterRoleAggregationController(), "clusterrole-aggregation-controller", 1),
         Entry(ServiceCidrController(), "service-cidrs-controller", 1),

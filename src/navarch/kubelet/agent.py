@@ -44,7 +44,8 @@ class KubeletAgent:
         if port := self.config.health_port:
             self._health = await serve(_healthz, self.config.health_address, port, limits=HEALTH_LIMITS)
         if self.serving:
-            await self.server.start("0.0.0.0", self.config.port, self.serving)
+            everywhere = ["0.0.0.0", *("::" for ip in self.config.node_ips if ":" in ip)]
+            await self.server.start(everywhere, self.config.port, self.serving)
         await self.kubelet.start()
         self.claims.drivers.start()
         await self.resources.start()

@@ -29,7 +29,7 @@ class View:
     """The inputs of a status besides the runtime's state."""
 
     now: float
-    host_ip: str
+    host_ips: tuple[str, ...]
     ready: frozenset[str] = frozenset()
     """Ids of running containers whose readiness probe passes (all those without one)."""
     started: frozenset[str] = frozenset()

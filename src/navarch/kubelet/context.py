@@ -45,7 +45,8 @@ EVICTION_HARD: Mapping[str, str] = {
 @dataclass(frozen=True, slots=True, kw_only=True)
 class KubeletConfig:
     node_name: str
-    node_ip: str
+    node_ips: tuple[str, ...]
+    """One address for each family, the primary one first."""
     root: Path
     """Pods' own folders are in root/pods/<uid>."""
     log_root: Path

@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import Any
 
 from navarch.kubelet import envfile
-from navarch.machinery.go_text import quoted
+from navarch.machinery.go_text import host_port, quoted
 from navarch.machinery.quantity import Quantity
 from navarch.machinery.trees import get
 from navarch.machinery.types import Obj
@@ -91,7 +91,7 @@ def _link_variables(name: str, address: str, ports: Iterable[Obj]) -> dict[str, 
     found: dict[str, str] = {}
     for index, port in enumerate(ports):
         protocol = port.get("protocol", "TCP")
-        url = f"{protocol.lower()}://{address}:{port['port']}"
+        url = f"{protocol.lower()}://{host_port(address, port['port'])}"
         if index == 0:
             found[f"{name}_PORT"] = url
         prefix = f"{name}_PORT_{port['port']}_{protocol}"

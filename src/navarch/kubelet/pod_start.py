@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import errno
 import os
-from collections.abc import Coroutine, Mapping
+from collections.abc import Coroutine, Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
 from typing import Any, TypeVar
@@ -21,6 +21,7 @@ from navarch.kubelet.dra.manager import ClaimError
 from navarch.kubelet.env import ConfigError, environment, expand, service_variables
 from navarch.kubelet.image_manager import ImageError
 from navarch.kubelet.pod_actions import Start
+from navarch.kubelet.status import address_fields
 from navarch.kubelet.user_namespaces import UserNamespacesError, apart
 from navarch.machinery.types import Obj
 
@@ -142,7 +143,7 @@ class Starter:
         return id
 
     async def container(
-        self, pod: Obj, item: Start, volumes: Mapping[str, Any], sandbox: str, ip: str, slot: Slot
+        self, pod: Obj, item: Start, volumes: Mapping[str, Any], sandbox: str, ips: Sequence[str], slot: Slot
     ) -> None:
         """Creates and starts a container's next run, and runs its postStart hook. Raises StartError."""
         context = self._context
@@ -155,7 +156,7 @@ class Starter:
             context.emit(regarding, "Warning", "Failed", f"Error: {error.reason}")
             raise StartError(error.reason, error.message, error.retry) from None
         try:
-            config = await self._config(pod, item, volumes, image, ip, sandbox)
+            config = await self._config(pod, item, volumes, image, ips, sandbox)
         except (ConfigError, OSError) as error:
             context.emit(regarding, "Warning", "Failed", f"Error: {error}")
             raise StartError("CreateContainerConfigError", str(error)) from None
@@ -181,7 +182,7 @@ class Starter:
         context.emit(regarding, "Normal", "Started", "Container started")
         if handler := (spec.get("lifecycle") or {}).get("postStart"):
             slot.give_back()
-            await self._post_start(handler, pod, spec, id, ip)
+            await self._post_start(handler, pod, spec, id, next(iter(ips), ""))
 
     def _link_log(self, pod: Obj, container: str, attempt: int, id: str) -> None:
         config, meta = self._context.config, pod["metadata"]
@@ -206,15 +207,14 @@ class Starter:
             raise StartError("PostStartHookError", str(error), 0.0) from error
 
     async def _config(
-        self, pod: Obj, item: Start, volumes: Mapping[str, Any], image: str, ip: str, sandbox: str
+        self, pod: Obj, item: Start, volumes: Mapping[str, Any], image: str, ips: Sequence[str], sandbox: str
     ) -> Tree:
         context, spec = self._context, item.spec
         meta = pod["metadata"]
         namespace = meta["namespace"]
         links = pod["spec"].get("enableServiceLinks", True)
         services = service_variables(context.services.list(), namespace, links)
-        status = {"hostIP": context.config.node_ip, "hostIPs": [{"ip": context.config.node_ip}]}
-        status |= {"podIP": ip, "podIPs": [{"ip": ip}]} if ip else {}
+        status = {**address_fields("hostIP", context.config.node_ips), **address_fields("podIP", ips)}
         seen = {**pod, "status": {**pod.get("status", {}), **status}}
 
         def look(kind: str, name: str) -> Obj | None:
@@ -231,7 +231,7 @@ class Starter:
             raise ConfigError(str(error)) from None
         values |= {**given["envs"], **claimed.get("envs", {})}
         mounts += [*given["mounts"], *claimed.get("mounts", ())]
-        mounts += self._own_mounts(pod, item, [m.get("container_path", "") for m in mounts], ip)
+        mounts += self._own_mounts(pod, item, [m.get("container_path", "") for m in mounts], ips)
         logs = context.config.pod_logs(pod) / spec["name"]
         logs.mkdir(parents=True, exist_ok=True)
         inputs = ContainerInputs(
@@ -269,14 +269,14 @@ class Starter:
         security_context.check_user(pod, container, found)
         return found
 
-    def _own_mounts(self, pod: Obj, item: Start, taken: list[str], ip: str) -> list[Tree]:
+    def _own_mounts(self, pod: Obj, item: Start, taken: list[str], ips: Sequence[str]) -> list[Tree]:
         """/etc/hosts and the termination message's file."""
         config = self._context.config
         root = config.pod_root(pod["metadata"]["uid"])
         mounts: list[Tree] = []
         if "/etc/hosts" not in taken:
             path = root / "etc-hosts"
-            _write(path, self._hosts(pod, ip))
+            _write(path, self._hosts(pod, ips))
             mounts.append({"container_path": "/etc/hosts", "host_path": str(path)})
         if message := item.spec.get("terminationMessagePath"):
             path = root / "containers" / item.spec["name"] / str(item.attempt)
@@ -286,10 +286,10 @@ class Starter:
             mounts.append({"container_path": message, "host_path": str(path)})
         return mounts
 
-    def _hosts(self, pod: Obj, ip: str) -> str:
+    def _hosts(self, pod: Obj, ips: Sequence[str]) -> str:
         domain = self._context.config.cluster_domain
         if not pod["spec"].get("hostNetwork"):
-            return hosts_file(pod, [ip] if ip else [], domain)
+            return hosts_file(pod, ips, domain)
         try:
             own = Path("/etc/hosts").read_text()
         except OSError:

@@ -126,7 +126,4 @@ def _spec_of(pod: Obj, name: str) -> Obj | None:
 
 
 def _ip(context: Context, pod: Obj) -> str:
-    if pod["spec"].get("hostNetwork"):
-        return context.config.node_ip
-    sandbox = context.cache.get(pod["metadata"]["uid"]).sandbox
-    return sandbox.ips[0] if sandbox and sandbox.ips else ""
+    return next(iter(context.cache.get(pod["metadata"]["uid"]).ips(pod, context.config.node_ips)), "")

@@ -326,7 +326,7 @@ class PodWorker:
         if item.attempt:
             self._context.crashes.failed(f"{self.uid}/{name}", self._context.world.monotonic())
         try:
-            await self._starter.container(pod, item, self._volumes or {}, sandbox.id, self._ip(), slot)
+            await self._starter.container(pod, item, self._volumes or {}, sandbox.id, self._ips(), slot)
         except StartError as error:
             last = self._runtime().latest(name)
             if last is None or last.attempt != item.attempt:
@@ -438,18 +438,18 @@ class PodWorker:
 
     # -- what others see
 
+    def _ips(self) -> Sequence[str]:
+        return self._runtime().ips(self.pod, self._context.config.node_ips)
+
     def _ip(self) -> str:
-        if self.pod["spec"].get("hostNetwork"):
-            return self._context.config.node_ip
-        sandbox = self._runtime().sandbox
-        return sandbox.ips[0] if sandbox and sandbox.ips else ""
+        return next(iter(self._ips()), "")
 
     def _publish(self) -> None:
         context, runtime = self._context, self._runtime()
         running = [run.id for run in runtime.all() if run.running]
         view = View(
             now=context.world.now(),
-            host_ip=context.config.node_ip,
+            host_ips=context.config.node_ips,
             ready=frozenset(id for id in running if context.probes.ready(id)),
             started=frozenset(id for id in running if context.probes.started(id)),
             waiting=self._waiting,

@@ -112,7 +112,7 @@ class Registration:
         held = self._pressures()
         return NodeFacts(
             name=config.node_name,
-            addresses=[config.node_ip],
+            addresses=config.node_ips,
             port=config.port,
             runtime=self._runtime or "containerd://",
             reserved=self._reserved(),

@@ -82,6 +82,14 @@ class PodRuntime:
         """The newest sandbox, if it is ready."""
         return self.sandboxes[0] if self.sandboxes and self.sandboxes[0].ready else None
 
+    def ips(self, pod: Obj, node_ips: Sequence[str]) -> Sequence[str]:
+        """Returns the pod's addresses: one for each family, and that of the node's primary family first."""
+        if pod["spec"].get("hostNetwork"):
+            return node_ips
+        first = {":" in ip: ip for ip in reversed(self.sandbox.ips if self.sandbox else ())}
+        primary = any(":" in ip for ip in node_ips[:1])
+        return [first[family] for family in (primary, not primary) if family in first]
+
     def latest(self, name: str) -> Container | None:
         runs = self.containers.get(name)
         return runs[0] if runs else None

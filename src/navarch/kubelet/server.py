@@ -97,7 +97,7 @@ class KubeletServer:
             "logs": self._host_logs,
         }
 
-    async def start(self, host: str, port: int, tls: TlsConfig) -> None:
+    async def start(self, host: str | list[str], port: int, tls: TlsConfig) -> None:
         self._server = await serve(self._handle, host, port, tls)
 
     async def stop(self) -> None:

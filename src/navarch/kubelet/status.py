@@ -45,12 +45,11 @@ def pod_status(pod: Obj, runtime: PodRuntime, view: View) -> Obj:
     if view.ended and phase in TERMINAL:
         end_for_good(status, _holds(old, "Initialized"))
     status["conditions"] = _conditions(pod, runtime, view, status, restarting=restarting)
-    status |= {"hostIP": view.host_ip, "hostIPs": [{"ip": view.host_ip}]}
+    status |= address_fields("hostIP", view.host_ips)
     if own := spec.get("resources"):
         status["resources"] = sizes(view.actuated.get("", own))
         status |= {"allocatedResources": own["requests"]} if own.get("requests") else {}
-    if ips := _pod_ips(pod, runtime, view):
-        status |= {"podIP": ips[0], "podIPs": [{"ip": ip} for ip in ips]}
+    status |= address_fields("podIP", _pod_ips(pod, runtime, view))
     for kept in ("nominatedNodeName", "resize", "resourceClaimStatuses", "extendedResourceClaimStatus"):
         if kept in old:
             status[kept] = old[kept]
@@ -72,12 +71,15 @@ def held_back(status: Obj, reported: Obj) -> Obj:
     return shown
 
 
+def address_fields(field: str, ips: Sequence[str]) -> Obj:
+    """Returns `hostIP` or `podIP` of a status, together with its plural."""
+    return {field: ips[0], f"{field}s": [{"ip": ip} for ip in ips]} if ips else {}
+
+
 def _pod_ips(pod: Obj, runtime: PodRuntime, view: View) -> Sequence[str]:
     if pod["spec"].get("hostNetwork"):
-        return [view.host_ip] if runtime.sandboxes else []
-    if runtime.sandbox and runtime.sandbox.ips:
-        return runtime.sandbox.ips
-    return [entry["ip"] for entry in pod.get("status", {}).get("podIPs", [])]
+        return view.host_ips if runtime.sandboxes else []
+    return runtime.ips(pod, view.host_ips) or [entry["ip"] for entry in pod.get("status", {}).get("podIPs", [])]
 
 
 # -- the phase

@@ -41,3 +41,8 @@ def number(value: float) -> str:
     if value == 0 or -4 <= exponent < 6:
         return format(shortest, "f")
     return f"{shortest.scaleb(-exponent)}e{exponent:+03d}"
+
+
+def host_port(host: str, port: int) -> str:
+    """Joins a host and a port as net.JoinHostPort does: an IPv6 address stands in brackets."""
+    return f"[{host}]:{port}" if ":" in host else f"{host}:{port}"

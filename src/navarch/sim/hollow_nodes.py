@@ -156,7 +156,7 @@ def life(pod: Obj, ip: str, now: float, job_seconds: float = float("inf")) -> Pl
     runtime = _runtime(pod, ip, now, starts, ends, int(_seconds(notes, "exit-code", 0.0)))
     ids = frozenset(run.id for run in runtime.all() if run.running)
     ready = frozenset[str]() if notes.get("ready") == "false" else ids
-    status = pod_status(pod, runtime, View(now, "10.128.0.1", ready, ids))
+    status = pod_status(pod, runtime, View(now, ("10.128.0.1",), ready, ids))
     plan = Plan(reasons=["its containers run" if starts <= now < ends else "its containers do not run"])
     if any(old.get(name) != value for name, value in status.items()):
         plan.actions.append(

@@ -45,7 +45,7 @@ MANY_NODES, MANY_NODES_CIDR = 256, "10.128.0.0/9"
 class _Ranges(NamedTuple):
     """The ranges that addresses come from."""
 
-    pod_cidr: str
+    pod_cidrs: tuple[str, ...]
 
 
 @asynccontextmanager
@@ -73,7 +73,7 @@ async def control_plane(
     hollow = hollow_nodes(server, options.nodes, options.job_seconds) if options.nodes else None
     try:
         parts = {"controllers": options.controllers, "scheduler": options.scheduler}
-        config = _Ranges(MANY_NODES_CIDR if options.nodes > MANY_NODES else ClusterConfig().pod_cidr)
+        config = _Ranges((MANY_NODES_CIDR,) if options.nodes > MANY_NODES else ClusterConfig().pod_cidrs)
         await plane.start(config, root_ca, **parts, signing=signing)
         if hollow:
             await hollow.start()

@@ -55,7 +55,7 @@ class Node:
 
 
 SETTINGS = KubeletConfig(
-    node_name="n", node_ip="", root=Path("/r"), log_root=Path("/l"), cgroups=CgroupTree(), cluster_dns="d"
+    node_name="n", node_ips=(), root=Path("/r"), log_root=Path("/l"), cgroups=CgroupTree(), cluster_dns="d"
 )
 EXTRAS = Extras(
     probe_counts=lambda: [(("c", "ns", "p", "u", "Liveness", "successful"), 4)],

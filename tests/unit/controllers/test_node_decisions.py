@@ -225,12 +225,22 @@ def test_every_node_gets_a_range_of_its_own() -> None:
         {"metadata": {"name": f"n{i}", "uid": str(i)}, "spec": {"podCIDR": "10.244.1.0/24"} if i == 0 else {}}
         for i in range(4)
     ]
-    plan = ipam.NodeIpamController("10.244.0.0/22").reconcile(ipam.Observed(nodes), NOW)
+    plan = ipam.NodeIpamController(["10.244.0.0/22"]).reconcile(ipam.Observed(nodes), NOW)
     assert [a.patch["spec"]["podCIDR"] for a in plan.actions if isinstance(a, Patch)] == [
         "10.244.0.0/24",
         "10.244.2.0/24",
         "10.244.3.0/24",
     ]
+
+
+def test_a_node_gets_a_range_of_each_family_or_none() -> None:
+    specs = [{"podCIDRs": ["fd00::/33", "10.244.0.128/25"]}, {}, {}]
+    nodes = [{"metadata": {"name": f"n{i}", "uid": str(i)}, "spec": spec} for i, spec in enumerate(specs)]
+    plan = ipam.NodeIpamController(["fd00::/32", "10.244.0.0/23"]).reconcile(ipam.Observed(nodes), NOW)
+    assert [a.patch["spec"] for a in plan.actions if isinstance(a, Patch)] == [
+        {"podCIDR": "fd00:0:8000::/64", "podCIDRs": ["fd00:0:8000::/64", "10.244.1.0/24"]}
+    ]
+    assert plan.reasons[-1] == "no range is left for node n2"
 
 
 def test_a_pod_of_a_lost_node_goes_after_quarantine() -> None:

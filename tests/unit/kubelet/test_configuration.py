@@ -28,7 +28,7 @@ from navarch.kubelet.shutdown_periods import steps
 
 CONFIG = KubeletConfig(
     node_name="n",
-    node_ip="192.0.2.1",
+    node_ips=("192.0.2.1",),
     root=Path("/r"),
     log_root=Path("/l/pods"),
     cgroups=CgroupTree(),

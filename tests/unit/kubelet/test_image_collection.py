@@ -49,7 +49,7 @@ class Runtime:
 
 
 async def test_a_full_disk_leaves_what_every_pod_needs(tmp_path: Path) -> None:
-    settings: dict[str, Any] = {"cgroups": CgroupTree(), "cluster_dns": "", "node_ip": "", "log_root": tmp_path}
+    settings: dict[str, Any] = {"cgroups": CgroupTree(), "cluster_dns": "", "node_ips": (), "log_root": tmp_path}
     loaded, sandbox = "docker.io/library/nginx:latest", "navarch.local/pause:1"
     config = KubeletConfig(
         node_name="n", root=tmp_path, loaded_images=lambda: [loaded], sandbox_image=sandbox, **settings

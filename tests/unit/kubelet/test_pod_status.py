@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 from tests.support.kubelet_pods import Obj, container, dead, pod, ready, run, runtime, sidecar
 
-from navarch.kubelet.runtime_state import PodRuntime
+from navarch.kubelet.runtime_state import PodRuntime, Sandbox
 from navarch.kubelet.status import View, held_back, pod_status
 
 A, B, FIRST, SIDE = container("a"), container("b"), container("first"), sidecar("side")
@@ -18,7 +18,7 @@ RULED = container("a", restartPolicy="Never", restartPolicyRules=RULES)
 def shown(made: Obj, found: PodRuntime, **view: Any) -> Obj:
     """The status, with all that runs started and ready."""
     up = frozenset(each.id for each in found.all() if each.running)
-    return pod_status(made, found, View(100.0, "192.0.2.1", **{"ready": up, "started": up, **view}))
+    return pod_status(made, found, View(100.0, ("192.0.2.1",), **{"ready": up, "started": up, **view}))
 
 
 PHASES: dict[str, tuple[Obj, PodRuntime, str]] = {
@@ -152,3 +152,13 @@ def test_containers_are_told_in_the_order_of_their_names() -> None:
     status = shown(pod(B, A, inits=(SIDE, FIRST)), PodRuntime())
     assert [each["name"] for each in status["containerStatuses"]] == ["a", "b"]
     assert [each["name"] for each in status["initContainerStatuses"]] == ["side", "first"]
+
+
+def test_addresses_come_in_the_order_of_the_nodes_families() -> None:
+    found = PodRuntime((Sandbox("s", 0, True, 0, ("10.244.0.2", "10.244.0.3", "fd00:1::2")),))
+    view = View(100.0, ("2001:db8::1", "192.0.2.1"))
+    made = {"metadata": {}, "spec": {"containers": [{"name": "c", "image": "i"}]}}
+    shown = pod_status(made, found, view)
+    assert (shown["podIP"], shown["podIPs"]) == ("fd00:1::2", [{"ip": "fd00:1::2"}, {"ip": "10.244.0.2"}])
+    shown = pod_status({**made, "spec": {**made["spec"], "hostNetwork": True}}, found, view)
+    assert shown["podIPs"] == shown["hostIPs"] == [{"ip": "2001:db8::1"}, {"ip": "192.0.2.1"}]

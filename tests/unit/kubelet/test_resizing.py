@@ -51,13 +51,13 @@ def test_a_node_without_room_says_what_is_lacking() -> None:
 
 
 def test_the_status_shows_what_is_given_what_is_there_and_what_is_under_way() -> None:
-    view = View(1.0, "h", actuated={"c": SMALL}, resizing=[("PodResizeInProgress", "", "", 2)])
+    view = View(1.0, ("h",), actuated={"c": SMALL}, resizing=[("PodResizeInProgress", "", "", 2)])
     status = pod_status(pod(LARGE), running(), view)
     (container,) = status["containerStatuses"]
     assert container["allocatedResources"] == LARGE["requests"] and container["resources"] == SMALL
     (condition,) = [c for c in status["conditions"] if c["type"] == "PodResizeInProgress"]
     assert condition["status"] == "True" and condition["observedGeneration"] == 2
-    after = pod_status({**pod(LARGE), "status": status}, running(), View(2.0, "h"))
+    after = pod_status({**pod(LARGE), "status": status}, running(), View(2.0, ("h",)))
     assert after["containerStatuses"][0]["resources"] == LARGE
     patch = status_patch(status, after)
     assert {"$patch": "delete", "type": "PodResizeInProgress"} in patch["conditions"]
@@ -65,7 +65,7 @@ def test_the_status_shows_what_is_given_what_is_there_and_what_is_under_way() ->
 
 def test_the_status_shows_mounts() -> None:
     mounts = [{"name": "a", "mountPath": "/a"}, {"name": "b", "mountPath": "/b", "readOnly": True}]
-    (container,) = pod_status(pod(SMALL, volumeMounts=mounts), running(), View(1.0, "h"))["containerStatuses"]
+    (container,) = pod_status(pod(SMALL, volumeMounts=mounts), running(), View(1.0, ("h",)))["containerStatuses"]
     read_only = {"name": "b", "mountPath": "/b", "readOnly": True, "recursiveReadOnly": "Disabled"}
     assert container["volumeMounts"] == [{"name": "a", "mountPath": "/a"}, read_only]
 

@@ -79,7 +79,7 @@ async def test_a_shutdown_waits_until_pods_have_ended(tmp_path: Path, monkeypatc
     held, ended = tmp_path / "systemd-inhibit.held", list[tuple[str, int | None]]()
     workers: Any = [Worker("critical", CRITICAL, ended, held), Worker("ordinary", 0, ended, held)]
     settings: dict[str, Any] = {"root": tmp_path, "log_root": tmp_path, "cgroups": CgroupTree(), "cluster_dns": ""}
-    config = KubeletConfig(node_name="n", node_ip="", shutdown=steps(30, 10), **settings)
+    config = KubeletConfig(node_name="n", node_ips=(), shutdown=steps(30, 10), **settings)
     shutdown = NodeShutdown(config, RealWorld(), lambda *event: None, lambda: workers, lambda: None)
     running = asyncio.ensure_future(shutdown.run())
     async with asyncio.timeout(30):

@@ -13,6 +13,7 @@ from typing import NamedTuple
 from urllib.parse import SplitResult, quote, urljoin, urlsplit
 
 from navarch import KUBERNETES_VERSION
+from navarch.machinery.go_text import host_port
 from navarch.machinery.types import Obj
 
 BODY_LIMIT = 10 << 10
@@ -47,7 +48,7 @@ def url_of(action: Obj, host: str, port: int) -> str:
     scheme = (action.get("scheme") or "HTTP").lower()
     path = quote((action.get("path") or "/").partition("#")[0], safe=AS_THEY_ARE)
     slash = "" if path.startswith("/") else "/"
-    return f"{scheme}://{_place(host, port)}{slash}{path}"
+    return f"{scheme}://{host_port(host, port)}{slash}{path}"
 
 
 def request_headers(action: Obj, purpose: str) -> list[tuple[str, str]]:
@@ -232,9 +233,5 @@ def _reason(error: OSError) -> str:
     return os.strerror(error.errno).lower() if error.errno and error.errno > 0 else str(error)
 
 
-def _place(host: str, port: int) -> str:
-    return f"[{host}]:{port}" if ":" in host else f"{host}:{port}"
-
-
 def dial_error(host: str, port: int, error: OSError) -> str:
-    return f"dial tcp {_place(host, port)}: connect: {_reason(error)}"
+    return f"dial tcp {host_port(host, port)}: connect: {_reason(error)}"

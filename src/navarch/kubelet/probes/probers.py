@@ -8,6 +8,7 @@ from typing import Any, NamedTuple
 from navarch.kubelet.cri import Cri, CriError
 from navarch.kubelet.env import ConfigError, expand_all
 from navarch.kubelet.probes import http_get
+from navarch.machinery.go_text import host_port
 from navarch.machinery.types import Obj
 
 TRIES = 3
@@ -113,7 +114,7 @@ async def tcp(action: Obj, target: Target, timeout: float) -> Outcome:
             _, writer = await asyncio.open_connection(host, port)
             writer.close()
     except TimeoutError:
-        return Outcome(False, f"dial tcp {host}:{port}: i/o timeout")
+        return Outcome(False, f"dial tcp {host_port(host, port)}: i/o timeout")
     except OSError as error:
         return Outcome(False, http_get.dial_error(host, port, error))
     return Outcome(True, "")
@@ -136,7 +137,7 @@ async def grpc_health(action: Obj, target: Target, timeout: float) -> Outcome:
     import grpc
     import grpc.aio
 
-    place = f"{target.ip}:{port_number(action['port'], target.container)}"
+    place = host_port(target.ip, port_number(action["port"], target.container))
     options = [("grpc.enable_http_proxy", 0), ("grpc.primary_user_agent", f"kube-probe/{http_get.VERSION}")]
     opened: Any = grpc.aio.insecure_channel(place, options=options)
     connected = False
