@@ -1,0 +1,153 @@
+"""The pods, namespaces and nodes of a cluster as policies see them, and the addresses that a peer stands for.
+
+Addresses are numbers on one line: first those of IPv4, then those of IPv6.
+"""
+
+from __future__ import annotations
+
+import socket
+from collections import defaultdict
+from collections.abc import Iterable, Mapping, Sequence
+from functools import cached_property
+from typing import NamedTuple
+
+from navarch.api import objects
+from navarch.machinery.names import Address, Network, parse_cidr, parse_ip
+from navarch.machinery.types import Obj
+from navarch.netpol.intervals import Interval, subtract
+from navarch.netpol.policies import NAMESPACE_NAME, Block, NamedPort, Nodes, Peer, Pods, PortRange, Rule
+
+IPV4: Interval = (0, 2**32 - 1)
+IPV6: Interval = (2**32, 2**32 + 2**128 - 1)
+DNS_PORT = 53
+
+
+def numbers_of(addresses: Iterable[str]) -> tuple[int, ...]:
+    """Returns the numbers of addresses, and leaves out what is no address."""
+    return tuple(_number(address) for address in map(parse_ip, addresses) if address)
+
+
+def text_of(number: int) -> str:
+    if number < IPV6[0]:
+        return socket.inet_ntop(socket.AF_INET, number.to_bytes(4))
+    return socket.inet_ntop(socket.AF_INET6, (number - IPV6[0]).to_bytes(16))
+
+
+def _number(address: Address) -> int:
+    return int(address) + (IPV6[0] if address.version == 6 else 0)
+
+
+def _interval(network: Network) -> Interval:
+    return _number(network.network_address), _number(network.broadcast_address)
+
+
+class Pod(NamedTuple):
+    namespace: str
+    labels: Mapping[str, str]
+    addresses: tuple[int, ...]
+    named_ports: tuple[tuple[str, str, int], ...]
+    """Protocol, name and number."""
+    node: str = ""
+    claim: tuple[bool, str] = (True, "")
+    """Of two pods that name one address, the greater claim holds it: not being deleted, then being younger."""
+
+
+class Node(NamedTuple):
+    labels: Mapping[str, str]
+    addresses: tuple[int, ...]
+    pod_ranges: tuple[Interval, ...]
+    """What it may give to pods. The first two addresses of a range and the last are the node's own."""
+
+
+def pod_of(obj: Obj) -> Pod:
+    """Reads a pod. It has no address of its own on the host's network, and none any more once it has ended."""
+    meta, spec, status = obj["metadata"], obj["spec"], obj.get("status", {})
+    listed: Sequence[Obj] = () if spec.get("hostNetwork") or objects.is_terminal(obj) else status.get("podIPs") or ()
+    sidecars = [each for each in spec.get("initContainers") or () if each.get("restartPolicy") == "Always"]
+    ports = [port for container in (*spec["containers"], *sidecars) for port in container.get("ports") or ()]
+    return Pod(
+        meta["namespace"],
+        objects.labels_of(obj),
+        numbers_of(each.get("ip", "") for each in listed),
+        tuple((port.get("protocol", "TCP"), port["name"], port["containerPort"]) for port in ports if port.get("name")),
+        spec.get("nodeName", ""),
+        (not objects.is_deleting(obj), meta.get("creationTimestamp") or ""),
+    )
+
+
+def node_of(obj: Obj) -> Node:
+    ranges = map(_interval, filter(None, map(parse_cidr, obj.get("spec", {}).get("podCIDRs") or ())))
+    return Node(
+        objects.labels_of(obj),
+        numbers_of(each.get("address", "") for each in obj.get("status", {}).get("addresses") or ()),
+        tuple((first + 2, last - 1) for first, last in ranges if last - first > 2),
+    )
+
+
+def dns_pod(cluster_ips: Iterable[str]) -> Pod:
+    """Returns the pod that policies expect cluster DNS to be. Here it is a part of the nodes."""
+    ports = ("UDP", "dns", DNS_PORT), ("TCP", "dns-tcp", DNS_PORT)
+    return Pod("kube-system", {"k8s-app": "kube-dns"}, numbers_of(cluster_ips), ports)
+
+
+def ports_of(rule: Rule, destination: Pod | None) -> tuple[PortRange, ...]:
+    """Returns a rule's ports as numbers. A name means what the destination says, or nothing."""
+    named = destination.named_ports if destination else ()
+    return (
+        *(port for port in rule.ports if isinstance(port, PortRange)),
+        *(PortRange(protocol, port, port) for protocol, name, port in named if NamedPort(protocol, name) in rule.ports),
+    )
+
+
+class Inventory:
+    """Who has which address at one moment. `certain` are pods that hold their addresses whatever others claim."""
+
+    def __init__(
+        self, pods: Iterable[Pod], namespaces: Iterable[Obj], nodes: Iterable[Node], certain: Iterable[Pod] = ()
+    ) -> None:
+        ordered = *sorted(pods, key=lambda pod: pod.claim), *certain
+        self.pods = {address: pod for pod in ordered for address in pod.addresses}
+        self._nodes = list(nodes)
+        labels = {each["metadata"]["name"]: objects.labels_of(each) for each in namespaces}
+        names = {pod.namespace for pod in ordered}
+        self._namespaces = {name: {**labels.get(name, {}), NAMESPACE_NAME: name} for name in names}
+        self._by_label = defaultdict[tuple[str, str], list[int]](list)
+        self._selected: dict[tuple[str, str], list[int]] = {}
+        for address, pod in self.pods.items():
+            for label in {*pod.labels.items(), *self._namespaces[pod.namespace].items()}:
+                self._by_label[label].append(address)
+
+    def select(self, pods: Pods) -> Sequence[int]:
+        """Returns the addresses of the selected pods."""
+        key = str(pods.namespaces), str(pods.pods)
+        if key not in self._selected:
+            indexed = (self._by_label[label] for selector in pods for label in selector.exact().items())
+            self._selected[key] = [
+                address
+                for address in min(indexed, key=len, default=self.pods)
+                if pods.pods.matches((pod := self.pods[address]).labels)
+                and pods.namespaces.matches(self._namespaces[pod.namespace])
+            ]
+        return self._selected[key]
+
+    def peers_of(self, rule: Rule) -> list[Interval]:
+        """Returns the addresses that a rule is about. One that denies pods also denies those that are not known yet."""
+        if not rule.peers:
+            return [IPV4, IPV6]
+        found = [interval for peer in rule.peers for interval in self._addresses(peer)]
+        if rule.action == "Deny" and any(isinstance(peer, Pods) for peer in rule.peers):
+            found += self._unclaimed
+        return subtract(found)
+
+    @cached_property
+    def _unclaimed(self) -> list[Interval]:
+        return subtract((each for node in self._nodes for each in node.pod_ranges), ((a, a) for a in self.pods))
+
+    def _addresses(self, peer: Peer) -> list[Interval]:
+        match peer:
+            case Block(network, exceptions):
+                return subtract([_interval(network)], map(_interval, exceptions))
+            case Nodes(selector):
+                return [(a, a) for node in self._nodes if selector.matches(node.labels) for a in node.addresses]
+            case Pods():
+                return [(address, address) for address in self.select(peer)]
