@@ -21,7 +21,8 @@ from navarch.store.encryption.configuration import Rules
 class ApiServerConfig:
     """Addresses, certificates, policies and limits. Everything has a default that suits a test."""
 
-    service_cidr: str = "10.96.0.0/16"
+    service_cidrs: tuple[str, ...] = ("10.96.0.0/16",)
+    """One range for each family; the first is the primary one."""
     node_port_range: tuple[int, int] = (30000, 32767)
     """First and last."""
     free_node_ports: tuple[int, int] | None = None

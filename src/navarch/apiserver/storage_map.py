@@ -70,7 +70,7 @@ def registry_for(kind: Kind, cache: ResourceCache, core: Core) -> Registry:
         config = core.config
         ranges = core.caches[GroupResource("networking.k8s.io", "servicecidrs")]
         addresses = core.caches[GroupResource("networking.k8s.io", "ipaddresses")]
-        given = ServiceRanges(config.service_cidr, ranges, addresses, core.world)
+        given = ServiceRanges(config.service_cidrs, ranges, addresses, core.world)
         ports = NodePorts(config.node_port_range, core.world.random(), config.free_node_ports)
         return ServiceRegistry(kind, cache, core, given, addresses, ports)
     if (make := SPECIAL.get(kind.group_resource)) is not None:

@@ -33,8 +33,8 @@ if TYPE_CHECKING:
     "--service-cluster-ip-range",
     default="10.96.0.0/16",
     show_default=True,
-    metavar="CIDR",
-    help="Where Services' addresses come from.",
+    metavar="CIDR[,CIDR]",
+    help="Where Services' addresses come from; two ranges, one of each family, make them dual-stack.",
 )
 @click.option(
     "--advertise-address",
@@ -149,14 +149,16 @@ def command(
     from navarch.host.daemon import run_until_stopped
     from navarch.testing.inprocess import hollow_nodes
 
-    _check(service_cluster_ip_range, tls_cert_file, tls_private_key_file)
+    service_cidrs = _service_cidrs(service_cluster_ip_range, advertise_address)
+    if bool(tls_cert_file) != bool(tls_private_key_file):
+        raise click.UsageError("--tls-cert-file and --tls-private-key-file go together")
     with tempfile.TemporaryDirectory(prefix="navarch-") as scratch:
         home = data_dir or Path(scratch)
         if data_dir:
             data_format.prepare(data_dir)
         pki_paths = pki.ensure_alone(home / "pki")
         config = ApiServerConfig(
-            service_cidr=service_cluster_ip_range,
+            service_cidrs=service_cidrs,
             advertise_address=advertise_address or bind_address,
             advertise_port=secure_port,
             client_ca_pem=pki_paths.ca_cert.read_bytes() + (client_ca_file.read_bytes() if client_ca_file else b""),
@@ -215,11 +217,14 @@ def _always_allow(modes: str) -> bool:
     return False
 
 
-def _check(service_cluster_ip_range: str, certificate: Path | None, key: Path | None) -> None:
-    """Raises UsageError for what does not fit together."""
+def _service_cidrs(text: str, advertised: str) -> tuple[str, ...]:
+    """Reads the ranges of Services. Raises BadParameter."""
     try:
-        ipaddress.ip_network(service_cluster_ip_range)
+        ranges = [ipaddress.ip_network(part.strip()) for part in text.split(",")]
+        if len({each.version for each in ranges}) < len(ranges):
+            raise ValueError("give one range, or one of IPv4 and one of IPv6")
+        if advertised and ipaddress.ip_address(advertised).version != ranges[0].version:
+            raise ValueError(f"the first range must be of the family of --advertise-address ({advertised})")
     except ValueError as error:
         raise click.BadParameter(str(error), param_hint="--service-cluster-ip-range") from None
-    if bool(certificate) != bool(key):
-        raise click.UsageError("--tls-cert-file and --tls-private-key-file go together")
+    return tuple(map(str, ranges))

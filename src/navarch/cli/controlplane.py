@@ -45,7 +45,7 @@ def command(name: str, state_root: Path, run_root: Path) -> None:
             "service-node-port-range": "-".join(map(str, config.node_port_range)),
         },
         features=features.parse(config.feature_gates, config.runtime_config, config.kubernetes_version),
-        service_cidr=config.service_cidr,
+        service_cidrs=(config.service_cidr,),
         node_port_range=config.node_port_range,
         advertise_address=advertised,
         free_node_ports=config.free_node_ports,

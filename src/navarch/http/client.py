@@ -15,6 +15,7 @@ from typing import Any, NamedTuple
 import httptools
 
 from navarch.http.messages import Tunnel
+from navarch.machinery.go_text import host_port
 
 CONNECT_SECONDS = 10.0
 KEEP_ALIVE = {"TCP_KEEPIDLE": 15, "TCP_KEEPINTVL": 15, "TCP_KEEPCNT": 3}
@@ -292,7 +293,7 @@ class Pool:
                 finally:
                     stream.close()
         except TimeoutError:
-            raise ConnectionError(f"no answer from {self.host}:{self.port} within {timeout:.0f} s") from None
+            raise ConnectionError(f"no answer from {host_port(self.host, self.port)} within {timeout:.0f} s") from None
 
     async def stream(self, method: str, path: str, headers: Headers, body: bytes = b"") -> Stream:
         """An answer to be read as it comes. Raises ConnectionError."""
@@ -352,9 +353,9 @@ class Pool:
                     return await self._dial(self.host)
                 return await self._dial_reachable(self._reachable)
         except TimeoutError:
-            raise ConnectionError(f"{self.host}:{self.port} did not answer") from None
+            raise ConnectionError(f"{host_port(self.host, self.port)} did not answer") from None
         except OSError as error:  # TLS failures are among them
-            raise ConnectionError(f"{self.host}:{self.port}: {error}") from error
+            raise ConnectionError(f"{host_port(self.host, self.port)}: {error}") from error
 
     async def _dial(self, host: str) -> Channel:
         loop = asyncio.get_running_loop()
@@ -375,7 +376,7 @@ class Pool:
         return await self._dial(addresses[-1])
 
     def _head(self, method: str, path: str, headers: Headers, body: bytes) -> bytes:
-        lines = [f"{method} {path} HTTP/1.1\r\nHost: {self.host}:{self.port}\r\n"]
+        lines = [f"{method} {path} HTTP/1.1\r\nHost: {host_port(self.host, self.port)}\r\n"]
         for name, value in headers.items():
             lines += [f"{name}: {one}\r\n" for one in ((value,) if isinstance(value, str) else value)]
         if body or method in ("POST", "PUT", "PATCH"):

@@ -375,3 +375,8 @@ def cidr(value: str) -> list[str]:
 def mask_trailing_dash(prefix: str) -> str:
     """A name's prefix (generateName) as the rules for whole names judge it: a dash at its end does not count."""
     return prefix[:-2] + "a" if len(prefix) > 1 and prefix.endswith("-") else prefix
+
+
+def ip_family(text: str) -> str:
+    """Returns the family of a valid address or range: `IPv4` or `IPv6`."""
+    return "IPv6" if ":" in text else "IPv4"

@@ -9,8 +9,9 @@ from tests.support.apiserver import api_server
 
 from navarch.apiserver.config import ApiServerConfig
 from navarch.apiserver.server import ApiServer
-from navarch.client.resources import IP_ADDRESSES, SERVICE_CIDRS, SERVICES
+from navarch.client.resources import ENDPOINT_SLICES, IP_ADDRESSES, SERVICE_CIDRS, SERVICES
 from navarch.machinery.errors import StatusError
+from navarch.machinery.names import ip_family
 from navarch.machinery.types import GroupResource
 from navarch.store.interface import Write
 from navarch.store.memory import MemoryStore
@@ -51,7 +52,7 @@ async def test_addresses_come_and_go_with_their_services() -> None:
 
 
 async def test_an_address_that_somebody_else_has_is_not_given() -> None:
-    async with api_server(config=ApiServerConfig(service_cidr="10.96.0.0/29")) as server:
+    async with api_server(config=ApiServerConfig(service_cidrs=("10.96.0.0/29",))) as server:
         reference = {"group": "gateway.example", "resource": "gateways", "namespace": "n", "name": "g"}
         for last in (2, 3, 4):
             address = {"metadata": {"name": f"10.96.0.{last}"}, "spec": {"parentRef": reference}}
@@ -67,7 +68,7 @@ async def test_an_address_that_somebody_else_has_is_not_given() -> None:
 
 
 async def test_a_further_range_is_used_once_it_is_ready() -> None:
-    async with api_server(config=ApiServerConfig(service_cidr="10.96.0.0/30")) as server:
+    async with api_server(config=ApiServerConfig(service_cidrs=("10.96.0.0/30",))) as server:
         own = await server.system.get(SERVICE_CIDRS, "kubernetes")
         assert own["spec"]["cidrs"] == ["10.96.0.0/30"]
         assert own["status"]["conditions"][0]["type"] == "Ready"
@@ -139,3 +140,56 @@ async def test_a_node_port_stays_with_its_ports_name() -> None:
         spec = {"type": "NodePort", "ports": ports}
         changed = await server.system.update(SERVICES, {"metadata": {"name": "a"}, "spec": spec}, "default")
         assert [port["nodePort"] for port in changed["spec"]["ports"]] == given[::-1]
+
+
+V4, V6 = "10.96.0.0/16", "fd00:96::/108"
+PREFER, REQUIRE = {"ipFamilyPolicy": "PreferDualStack"}, {"ipFamilyPolicy": "RequireDualStack"}
+
+
+async def test_a_service_has_an_address_of_each_family_that_it_asks_for() -> None:
+    cases: list[tuple[dict[str, Any], list[str]]] = [
+        ({}, ["IPv6"]),
+        ({"ipFamilies": ["IPv4"]}, ["IPv4"]),
+        ({"clusterIP": "10.96.0.7"}, ["IPv4"]),
+        (PREFER, ["IPv6", "IPv4"]),
+        ({**REQUIRE, "ipFamilies": ["IPv4"]}, ["IPv4", "IPv6"]),
+        ({**REQUIRE, "clusterIP": "10.96.0.8", "clusterIPs": ["10.96.0.8", "fd00:96::8"]}, ["IPv4", "IPv6"]),
+    ]
+    async with api_server(config=ApiServerConfig(service_cidrs=(V6, V4), advertise_address="fd00::1")) as server:
+        assert await holders(server) == {"fd00:96::1": "kubernetes"}
+        assert (await server.system.get(ENDPOINT_SLICES, "kubernetes", "default"))["addressType"] == "IPv6"
+        for number, (asked, families) in enumerate(cases):
+            spec = (await make(server, f"s{number}", **asked))["spec"]
+            assert spec["ipFamilies"] == [ip_family(address) for address in spec["clusterIPs"]] == families
+            assert {a for a, name in (await holders(server)).items() if name == f"s{number}"} == {*spec["clusterIPs"]}
+        with pytest.raises(StatusError, match="fd00:96::8: provided IP is already allocated"):
+            await make(server, "late", **REQUIRE, clusterIP="10.96.0.9", clusterIPs=["10.96.0.9", "fd00:96::8"])
+        await make(server, "late", clusterIP="10.96.0.9")
+
+
+async def test_the_second_family_comes_and_goes_with_the_policy() -> None:
+    async with api_server(config=ApiServerConfig(service_cidrs=(V4, V6))) as server:
+
+        async def change(**spec: Any) -> list[str]:
+            return (await server.system.patch(SERVICES, "a", {"spec": spec}, "default"))["spec"]["clusterIPs"]
+
+        await make(server, "a")
+        first, second = await change(**REQUIRE)
+        with pytest.raises(StatusError, match="must be 'SingleStack' to release the secondary cluster IP"):
+            await change(clusterIPs=[first])
+        with pytest.raises(StatusError, match="may not change once set"):
+            await change(clusterIPs=[first, "fd00:96::9"])
+        assert await change(clusterIP=None, clusterIPs=None, ipFamilies=None, ipFamilyPolicy=None) == [first, second]
+        assert await change(ipFamilyPolicy="SingleStack") == [first]
+        await make(server, "b", clusterIP=second)
+
+
+async def test_a_cluster_becomes_dual_stack_and_its_services_stay_as_they_are() -> None:
+    store = MemoryStore()
+    async with api_server(store=store) as server:
+        before = await make(server, "a", **PREFER)
+    async with api_server(store=store, config=ApiServerConfig(service_cidrs=(V4, V6))) as server:
+        assert (await server.system.get(SERVICE_CIDRS, "kubernetes"))["spec"]["cidrs"] == [V4, V6]
+        after = await server.system.patch(SERVICES, "a", {"metadata": {"labels": {"a": "b"}}}, "default")
+        assert after["spec"] == before["spec"]
+        assert len((await make(server, "b", **PREFER))["spec"]["clusterIPs"]) == 2

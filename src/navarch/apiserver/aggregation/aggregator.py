@@ -28,6 +28,7 @@ from navarch.client.resources import API_SERVICES, ENDPOINT_SLICES
 from navarch.controlloop.queue import ShutDown, WorkQueue
 from navarch.http.client import Answer
 from navarch.machinery.errors import StatusError
+from navarch.machinery.go_text import host_port
 from navarch.machinery.metrics import Counter
 from navarch.machinery.types import GroupResource, Obj
 
@@ -201,7 +202,7 @@ class Aggregator:
 
     async def _answers(self, remote: Remote, place: tuple[str, int]) -> str:
         """Returns what is wrong with a server's answer to the question what it serves; "" for nothing."""
-        url = f"https://{place[0]}:{place[1]}{remote.root}"
+        url = f"https://{host_port(place[0], place[1])}{remote.root}"
         try:
             answer = await self._extensions.ask(remote, place, remote.root)
         except (ConnectionError, WebhookError) as error:

@@ -23,6 +23,7 @@ from navarch.client.resources import (
 )
 from navarch.machinery.clock import rfc3339
 from navarch.machinery.errors import StatusError
+from navarch.machinery.names import ip_family
 from navarch.machinery.types import GroupResource, Obj
 
 SYSTEM_NAMESPACES = ("kube-system", "kube-public", "kube-node-lease", "default")
@@ -96,9 +97,11 @@ async def _create(core: Core, client: Client, resource: Resource, obj: Obj, name
 
 async def _service_range(core: Core, client: Client) -> None:
     """The range that services have their addresses from, as an object; and an address object for every service."""
-    cidrs = [core.config.service_cidr]
+    cidrs = [str(ipaddress.ip_network(cidr)) for cidr in core.config.service_cidrs]
     await _create(core, client, SERVICE_CIDRS, {"metadata": {"name": KUBERNETES}, "spec": {"cidrs": cidrs}})
     found = await client.get(SERVICE_CIDRS, KUBERNETES)
+    if len(cidrs) == 2 and found["spec"]["cidrs"] == cidrs[:1]:  # the cluster has become dual-stack
+        found = await client.update(SERVICE_CIDRS, {**found, "spec": {"cidrs": cidrs}})
     conditions = (found.get("status") or {}).get("conditions") or ()
     if found["spec"]["cidrs"] == cidrs and not any(c.get("type") == "Ready" for c in conditions):
         ready = {
@@ -123,7 +126,7 @@ async def _kubernetes_service(core: Core, client: Client) -> None:
         "metadata": {"name": KUBERNETES, "labels": labels},
         "spec": {
             "type": "ClusterIP",
-            "clusterIP": str(ipaddress.ip_network(config.service_cidr)[1]),
+            "clusterIP": str(ipaddress.ip_network(config.service_cidrs[0])[1]),
             "ports": [{"name": "https", "port": 443, "protocol": "TCP", "targetPort": config.advertise_port}],
             "sessionAffinity": "None",
         },
@@ -148,7 +151,7 @@ async def _kubernetes_service(core: Core, client: Client) -> None:
         ENDPOINT_SLICES,
         {
             "metadata": {"name": KUBERNETES, "labels": {SERVICE_NAME: KUBERNETES}},
-            "addressType": "IPv4",
+            "addressType": ip_family(config.advertise_address),
             "endpoints": [{"addresses": [config.advertise_address], "conditions": {"ready": True}}],
             "ports": [port],
         },

@@ -16,6 +16,7 @@ from navarch.apiserver.endpoints.openapi.handler import OpenApi
 from navarch.apiserver.negotiate import JSON, dump
 from navarch.apiserver.request import Handler, Request, Response
 from navarch.machinery import errors, metrics
+from navarch.machinery.go_text import host_port
 from navarch.machinery.metrics import Metrics
 
 Answer = Response | Awaitable[Response]
@@ -39,7 +40,7 @@ class Routes:
 
     def __init__(self, core: Core, aggregator: Aggregator, tokens: ServiceAccountTokens, registry: Metrics) -> None:
         config = core.config
-        address = f"{config.advertise_address}:{config.advertise_port}"
+        address = host_port(config.advertise_address, config.advertise_port)
         self._tokens = tokens
         self._metrics = registry
         self._discovery = Discovery(core.scheme, address, aggregator)

@@ -16,6 +16,7 @@ from navarch.http.client import Answer, Pool, Reachable, Stream, relay
 from navarch.http.streaming import pour
 from navarch.machinery import errors
 from navarch.machinery.errors import StatusError
+from navarch.machinery.go_text import host_port
 from navarch.machinery.types import Obj
 
 HOP_BY_HOP = frozenset(
@@ -150,12 +151,12 @@ def unreachable(pool: Pool, error: Exception) -> StatusError:
 def dial_error(pool: Pool, error: Exception) -> str:
     """Returns why there is no connection, as upstream's clients word it."""
     cause = error.__cause__
-    host = f"[{pool.host}]" if ":" in pool.host else pool.host
+    place = host_port(pool.host, pool.port)
     if isinstance(cause, socket.gaierror):
         return f"dial tcp: lookup {pool.host}: no such host"
     if isinstance(cause, OSError) and cause.errno and not isinstance(cause, ssl.SSLError):
-        return f"dial tcp {host}:{pool.port}: connect: {os.strerror(cause.errno).lower()}"
-    return f"dial tcp {host}:{pool.port}: {error}"
+        return f"dial tcp {place}: connect: {os.strerror(cause.errno).lower()}"
+    return f"dial tcp {place}: {error}"
 
 
 def check_proxyable(address: str) -> None:

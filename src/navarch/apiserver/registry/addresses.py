@@ -7,13 +7,14 @@ cannot disagree. Source: registry/core/service/ipallocator, whose repair loop on
 from __future__ import annotations
 
 import ipaddress
-from collections.abc import Collection, Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from functools import lru_cache
 from random import Random
 
 from navarch.apiserver.registry.allocators import RangeFullError
 from navarch.apiserver.storage.watchcache import ResourceCache
 from navarch.machinery.clock import World, rfc3339
+from navarch.machinery.names import ip_family
 from navarch.machinery.types import Obj
 from navarch.store.interface import Write
 
@@ -57,8 +58,9 @@ _range = lru_cache(maxsize=64)(AddressRange)
 class ServiceRanges:
     """Gives and takes back addresses. What a write in progress has taken is remembered here, all else in the caches."""
 
-    def __init__(self, cidr: str, ranges: ResourceCache, addresses: ResourceCache, world: World) -> None:
-        self.network = ipaddress.ip_network(cidr)
+    def __init__(self, cidrs: Sequence[str], ranges: ResourceCache, addresses: ResourceCache, world: World) -> None:
+        self._configured = {ip_family(cidr): str(ipaddress.ip_network(cidr)) for cidr in cidrs}
+        self.families = tuple(self._configured)
         self._ranges = ranges
         self._addresses = addresses
         self._world = world
@@ -77,7 +79,7 @@ class ServiceRanges:
             wanted = ipaddress.ip_address(address)
         except ValueError:
             return NO_RANGE
-        ranges = [found for found in self._ready() if wanted in found.network]
+        ranges = [found for found in self._ready(ip_family(address)) if wanted in found.network]
         if not ranges:
             return NO_RANGE
         if not any(found.holds(wanted) for found in ranges):
@@ -88,9 +90,9 @@ class ServiceRanges:
         self._taken.add(str(wanted))
         return ""
 
-    def take_any(self) -> str:
+    def take_any(self, family: str) -> str:
         """Raises RangeFullError."""
-        for found in self._ready():
+        for found in self._ready(family):
             for address in found.candidates(self._random):
                 if self._is_free(address):
                     self._taken.add(address)
@@ -103,17 +105,17 @@ class ServiceRanges:
     def _is_free(self, address: str) -> bool:
         return address not in self._taken and self._addresses.get("", address) is None
 
-    def _ready(self) -> list[AddressRange]:
-        """The ranges of the cluster's family that give addresses: the configured one, unless its object says no, and
+    def _ready(self, family: str) -> list[AddressRange]:
+        """The ranges of one of the cluster's families that give addresses: the configured one, unless its object says no, and
         those of further objects once they are ready."""
-        own = str(self.network)
+        own = self._configured[family]
         ready: dict[str, bool] = {}
         for entry in self._ranges.range():
             for cidr in (entry.obj.get("spec") or {}).get("cidrs") or ():
                 ready[cidr] = ready.get(cidr, False) or is_ready(entry.obj)
         ready.setdefault(own, True)
         texts = sorted((cidr for cidr, yes in ready.items() if yes), key=lambda cidr: cidr != own)
-        return [found for found in map(_range, texts) if found.network.version == self.network.version]
+        return [_range(cidr) for cidr in texts if ip_family(cidr) == family]
 
     # -- objects
 
@@ -150,7 +152,7 @@ class ServiceRanges:
                 "name": name,
                 "uid": self._world.uid(),
                 "creationTimestamp": rfc3339(self._world.now()),
-                "labels": {FAMILY: "IPv6" if ":" in name else "IPv4", MANAGED_BY: ALLOCATOR},
+                "labels": {FAMILY: ip_family(name), MANAGED_BY: ALLOCATOR},
             },
             "spec": {"parentRef": _reference(service)},
         }

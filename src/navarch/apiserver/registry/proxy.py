@@ -26,6 +26,7 @@ from navarch.apiserver.outbound.service_resolver import Lookup, SlicesOf, ready_
 from navarch.apiserver.request import Request, RequestInfo, Response
 from navarch.http.streaming import pour
 from navarch.machinery import errors, integers
+from navarch.machinery.go_text import host_port
 from navarch.machinery.types import GroupResource
 
 PODS, SERVICES, NODES = (GroupResource("", name) for name in ("pods", "services", "nodes"))
@@ -176,7 +177,8 @@ class Proxies:
 
 def _moved(location: str, prefix: str, goal: Goal) -> str:
     """A redirect that stays on the server leads through the proxy again."""
-    for own in (f"http://{goal.host}:{goal.port}", f"https://{goal.host}:{goal.port}", f"http://{goal.host}"):
+    place = host_port(goal.host, goal.port)
+    for own in (f"http://{place}", f"https://{place}", f"http://{place.rpartition(':')[0]}"):
         if location == own or location.startswith(f"{own}/"):
             location = location[len(own) :] or "/"
     return prefix + location if location.startswith("/") and not location.startswith("//") else location

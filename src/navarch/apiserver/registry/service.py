@@ -5,22 +5,20 @@ from __future__ import annotations
 
 import asyncio
 
-from navarch.api.core.service_validation import validate_addresses
 from navarch.api.kind import Kind
 from navarch.apiserver.call import Call
 from navarch.apiserver.core import Core
-from navarch.apiserver.registry import allocators
+from navarch.apiserver.registry import allocators, ip_families
 from navarch.apiserver.registry.addresses import ServiceRanges, canonical, parent
 from navarch.apiserver.registry.allocators import CLAIMS, NodePorts, RangeFullError, node_ports
 from navarch.apiserver.registry.generic import Finish, Registry
+from navarch.apiserver.registry.ip_families import HEADLESS
 from navarch.apiserver.storage.watchcache import Entry, ResourceCache
 from navarch.machinery import errors
 from navarch.machinery.errors import FieldErrors
 from navarch.machinery.types import Obj
 from navarch.store.interface import ConflictError, Write
 
-FAMILIES = ("IPv4", "IPv6")
-HEADLESS, EXTERNAL = "None", "ExternalName"
 PORTED = ("LoadBalancer", "NodePort")
 
 
@@ -139,20 +137,19 @@ class ServiceRegistry(Registry):
     # -- allocation
 
     def _complete(self, obj: Obj, old: Obj | None, taken: _Taken) -> None:
-        spec = obj.setdefault("spec", {})
+        spec, before = obj.setdefault("spec", {}), (old or {}).get("spec") or {}
         if old is not None:
-            _carry_allocated(spec, old.get("spec", {}))
-        _one_address(spec, (old or {}).get("spec") or {})
+            _carry_allocated(spec, before)
+        _one_address(spec, before)
         errs = FieldErrors()
         if spec.get("type") == "ExternalName":
             for field in ("clusterIP", "clusterIPs", "ipFamilies", "ipFamilyPolicy"):
-                if old is not None and old.get("spec", {}).get("type") != "ExternalName":
+                if old is not None and before.get("type") != "ExternalName":
                     spec.pop(field, None)
         else:
-            self._families(spec, errs)
+            ip_families.complete(spec, before, self.addresses.families, errs)
             if not errs:
-                had: Obj = (old or {}).get("spec") or {"type": EXTERNAL}
-                self._address(spec, had.get("type") == EXTERNAL, taken, errs)
+                self._cluster_ips(spec, len(before.get("clusterIPs") or ()), taken, errs)
         kept = set(node_ports(old)) if old else set[int]()
         if not errs and spec.get("type") in PORTED:
             self._node_ports(spec, kept, taken, errs)
@@ -163,67 +160,22 @@ class ServiceRegistry(Registry):
         if old is not None:
             taken.free_addresses = [a for a in _addresses(old) if a not in _addresses(obj)]
 
-    def _families(self, spec: Obj, errs: FieldErrors) -> None:
-        family = f"IPv{self.addresses.network.version}"
-        selectorless = _is_headless(spec) and not spec.get("selector")
-        policy = spec.get("ipFamilyPolicy")
-        if policy is None:
-            policy = spec["ipFamilyPolicy"] = "RequireDualStack" if selectorless else "SingleStack"
-        validate_addresses(spec, errs)
-        if errs or not self._inferred(spec, family, errs):
+    def _cluster_ips(self, spec: Obj, had: int, taken: _Taken, errs: FieldErrors) -> None:
+        """Takes an address for each family but the first `had`, whose addresses validation keeps as they were."""
+        addresses = [*(spec.get("clusterIPs") or ())]
+        if addresses == [HEADLESS]:
             return
-        wanted_families: list[str] = spec.get("ipFamilies") or []
-        if selectorless:
-            both = [family, *(other for other in FAMILIES if other != family)]
-            more = [other for other in both if other not in wanted_families]
-            spec["ipFamilies"] = [*wanted_families, *more] if policy != "SingleStack" else wanted_families or [family]
-            return
-        if policy == "RequireDualStack":
-            errs.invalid("spec.ipFamilyPolicy", policy, "this cluster is not configured for dual-stack services")
-        for index, wanted in enumerate(spec.get("ipFamilies") or ()):
-            if wanted not in FAMILIES:
-                errs.not_supported(f"spec.ipFamilies[{index}]", wanted, FAMILIES)
-            elif wanted != family:
-                errs.invalid(f"spec.ipFamilies[{index}]", wanted, "not configured on this cluster")
-        spec["ipFamilies"] = spec.get("ipFamilies") or [family]
-
-    def _inferred(self, spec: Obj, family: str, errs: FieldErrors) -> bool:
-        """Families of the addresses that are asked for. Whether all went well."""
-        addresses, families = spec.get("clusterIPs") or (), [*(spec.get("ipFamilies") or ())]
-        if spec["ipFamilyPolicy"] == "SingleStack":
-            for what, count in (("cluster IPs", len(addresses)), ("IP families", len(families))):
-                if count == 2:
-                    message = f"must be 'RequireDualStack' or 'PreferDualStack' when multiple {what} are specified"
-                    errs.invalid("spec.ipFamilyPolicy", "SingleStack", message)
-        for index, address in enumerate(addresses):
-            if address == HEADLESS or index < len(families):
-                continue
-            found = "IPv6" if ":" in address else "IPv4"
-            if found == family:
-                spec["ipFamilies"] = families = [*families, found]
-            else:
-                errs.invalid(f"spec.clusterIPs[{index}]", addresses, f"{found} is not configured on this cluster")
-        return not errs
-
-    def _address(self, spec: Obj, new: bool, taken: _Taken, errs: FieldErrors) -> None:
-        """`new`: the service had no address and has the one that it asks for taken; else what it asks for is judged later."""
-        wanted = spec.get("clusterIP") or next(iter(spec.get("clusterIPs") or ()), "")
-        if wanted == HEADLESS:
-            spec["clusterIP"], spec["clusterIPs"] = HEADLESS, [HEADLESS]
-            return
-        if wanted and new:
-            if why := self.addresses.take(wanted):
-                errs.invalid("spec.clusterIPs", [wanted], f"failed to allocate IP {wanted}: {why}")
+        for index, family in enumerate(spec["ipFamilies"][had:], had):
+            if index >= len(addresses):
+                try:
+                    addresses.append(self.addresses.take_any(family))
+                except RangeFullError:
+                    raise errors.internal("failed to allocate a serviceIP: range is full") from None
+            elif why := self.addresses.take(addresses[index]):
+                errs.invalid("spec.clusterIPs", addresses, f"failed to allocate IP {addresses[index]}: {why}")
                 return
-            taken.addresses.append(wanted)
-        elif not wanted:
-            try:
-                wanted = self.addresses.take_any()
-            except RangeFullError:
-                raise errors.internal("failed to allocate a serviceIP: range is full") from None
-            taken.addresses.append(wanted)
-        spec["clusterIP"] = wanted
-        spec["clusterIPs"] = spec.get("clusterIPs") or [wanted]
+            taken.addresses.append(addresses[index])
+        spec["clusterIP"], spec["clusterIPs"] = addresses[0], addresses
 
     def _node_ports(self, spec: Obj, kept: set[int], taken: _Taken, errs: FieldErrors) -> None:
         ports: list[Obj] = spec.get("ports") or []
@@ -267,10 +219,6 @@ class ServiceRegistry(Registry):
         return number
 
 
-def _is_headless(spec: Obj) -> bool:
-    return HEADLESS in (spec.get("clusterIP"), *(spec.get("clusterIPs") or ()))
-
-
 def _one_address(spec: Obj, old: Obj) -> None:
     """`clusterIP` and the first of `clusterIPs` are the same: a client that changes the first alone means both."""
     first, had = spec.get("clusterIP", ""), old.get("clusterIP", "")
@@ -308,10 +256,6 @@ def _carry_allocated(spec: Obj, old: Obj) -> None:
         for field in ("clusterIP", "clusterIPs"):
             if not spec.get(field) and old.get(field):
                 spec[field] = old[field]
-        if not spec.get("ipFamilies") and old.get("ipFamilies"):
-            spec["ipFamilies"] = old["ipFamilies"]
-        if spec.get("ipFamilyPolicy") is None and old.get("ipFamilyPolicy"):
-            spec["ipFamilyPolicy"] = old["ipFamilyPolicy"]
     if _wants_node_ports(spec) and _wants_node_ports(old):
         numbers = {p.get("name", ""): p["nodePort"] for p in old.get("ports") or () if p.get("nodePort")}
         used = {p.get("nodePort") for p in spec.get("ports") or ()}

@@ -21,6 +21,7 @@ from navarch.http.client import Stream
 from navarch.machinery import errors
 from navarch.machinery.clock import parse_time
 from navarch.machinery.errors import FieldErrors, StatusError
+from navarch.machinery.go_text import host_port
 from navarch.machinery.types import GroupKind, GroupResource, Obj
 
 PODS, NODES = GroupResource("", "pods"), GroupResource("", "nodes")
@@ -117,7 +118,7 @@ class PodStreams:
         try:
             stream = await pool.stream("GET", path, {"accept": "*/*"})
         except ConnectionError as error:
-            address = f"https://{place.host}:{place.port}{path}"
+            address = f"https://{host_port(place.host, place.port)}{path}"
             raise StatusError(500, "", f'Get "{address}": {dial_error(pool, error)}') from None
         if stream.status != 200:
             try:

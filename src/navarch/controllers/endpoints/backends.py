@@ -10,6 +10,7 @@ from navarch.api import objects
 from navarch.api.well_known import HEADLESS, SERVICE_NAME, ZONE
 from navarch.client.resources import PODS, SERVICES
 from navarch.controlloop.plan import Caches
+from navarch.machinery.names import ip_family
 from navarch.machinery.types import Key, Obj, key_of
 
 MANAGED_BY = "endpointslice.kubernetes.io/managed-by"
@@ -52,11 +53,7 @@ def addresses_of(pod: Obj) -> list[str]:
 
 def address_in(pod: Obj, family: str) -> str | None:
     """The pod's address of a family, `IPv4` or `IPv6`."""
-    return next((ip for ip in addresses_of(pod) if family_of(ip) == family), None)
-
-
-def family_of(ip: str) -> str:
-    return "IPv6" if ":" in ip else "IPv4"
+    return next((ip for ip in addresses_of(pod) if ip_family(ip) == family), None)
 
 
 def families_of(service: Obj) -> list[str]:
@@ -64,7 +61,7 @@ def families_of(service: Obj) -> list[str]:
     if spec.get("ipFamilies"):
         return list(spec["ipFamilies"])
     cluster_ip = spec.get("clusterIP", "")
-    return [family_of(cluster_ip)] if cluster_ip not in ("", "None") else ["IPv4"]
+    return [ip_family(cluster_ip)] if cluster_ip not in ("", "None") else ["IPv4"]
 
 
 def hostname_of(pod: Obj, service: Obj) -> str:

@@ -10,6 +10,7 @@ from navarch.client.resources import ENDPOINT_SLICES, ENDPOINTS, SERVICES
 from navarch.controllers.endpoints import backends, pack
 from navarch.controllers.endpoints.endpointslices import SERVICE_INDEX
 from navarch.controlloop.plan import Caches, Delete, Plan, RecordEvent, Watch
+from navarch.machinery.names import ip_family
 from navarch.machinery.types import Key, Obj, key_of
 
 MANAGER = "endpointslicemirroring-controller.k8s.io"
@@ -89,7 +90,7 @@ def groups_of(endpoints: Obj) -> list[pack.Group]:
         for name, ready in (("addresses", True), ("notReadyAddresses", False)):
             for address in (subset.get(name) or ())[:left]:
                 left -= 1
-                family = backends.family_of(address["ip"])
+                family = ip_family(address["ip"])
                 group = found.setdefault(pack.group_key(family, ports), pack.Group(family, ports, limit=MAX_PER_SUBSET))
                 group.endpoints.append(_endpoint(address, ready))
     return list(found.values())
