@@ -11,6 +11,8 @@ from typing import Any
 from tests.fuzz.targets import POD
 
 from navarch.api import wire
+from navarch.dns import corefile
+from navarch.dns import wire as dns
 from navarch.http.spdy import DICTIONARY
 
 TREE: Any = {
@@ -138,6 +140,14 @@ def _websocket() -> list[bytes]:
     return [pieces, sent(0x81, b"0b25l") + sent(0x81, b"9"), b"\x82\xfe\x00\x02" + bytes(6)]
 
 
+def _dns() -> list[bytes]:
+    names = ("a.test", "fd00--1.a.pod.cluster.local", "_a._tcp.b.c.svc.cluster.local", "1.0.0.10.in-addr.arpa")
+    questions = [dns.pack_question(1, name, dns.AAAA) for name in names]
+    alias = dns.Record("a.test", dns.CNAME, 5, dns.pack_name("b.test"))
+    soa = dns.Record("test", dns.SOA, 5, dns.pack_soa("test", 1, 5))
+    return [*questions, dns.pack_answer(dns.parse_question(questions[0]), dns.Reply(0, [alias], [soa]))]
+
+
 def inputs() -> dict[str, list[bytes]]:
     """By target, those that once failed at the end."""
     made = {
@@ -157,6 +167,11 @@ def inputs() -> dict[str, list[bytes]]:
         ],
         "cel": [text.encode() for text in EXPRESSIONS],
         "query": [text.encode() for text in QUERIES],
+        "dns": _dns(),
+        "corefile": [
+            corefile.default_text("cluster.local").encode(),
+            b"test:53 10.0.0.0/9 {\nrewrite name suffix test b\nhosts {\n::1 a.b\n}\nforward . [::1]:54\n}",
+        ],
         "spdy": _spdy(),
         "websocket": _websocket(),
     }

@@ -5,9 +5,11 @@ from __future__ import annotations
 import asyncio
 import base64
 from collections.abc import Callable
+from contextlib import suppress
 from typing import Any
 
 import orjson
+from tests.support.dns import NoObjects
 from tests.support.requests import Connection
 
 from navarch.api import scheme
@@ -20,6 +22,7 @@ from navarch.apiserver.field_manager import FieldManager
 from navarch.apiserver.negotiate import PROTOBUF, accepted, read_body
 from navarch.apiserver.registry.list_watch import decode_continue
 from navarch.apiserver.request import Request, User
+from navarch.dns import answers, corefile, wire
 from navarch.http.spdy import Session
 from navarch.kubelet.streams.channels import Channels
 from navarch.machinery import decode, selectors
@@ -35,6 +38,7 @@ from navarch.machinery.types import GroupKind
 
 Target = Callable[[bytes], None]
 KINDS = [("", "Pod"), ("", "Service"), ("apps", "Deployment"), ("", "ConfigMap"), ("networking.k8s.io", "Ingress")]
+COREFILE = corefile.parse(corefile.default_text("cluster.local"))
 CEL_LIMIT = 20_000
 """Units of cost that an expression may use."""
 
@@ -233,6 +237,25 @@ def websocket(data: bytes) -> None:
         LOOP.run_until_complete(channels.run())
 
 
+def dns_message(data: bytes) -> None:
+    """A client's question, or another server's answer: what is made of either can be read again."""
+    try:
+        question = wire.parse_question(data)
+        reply = answers.resolve(COREFILE, NoObjects(), question.name, question.type)
+    except wire.FormatError:
+        try:
+            question, reply = wire.parse_question(wire.pack_question(1, "a.test", wire.A)), wire.parse_answer(data)
+        except wire.FormatError:
+            return
+    if isinstance(reply, wire.Reply):
+        assert wire.parse_answer(wire.pack_answer(question, reply, question.size)).code == reply.code
+
+
+def corefile_text(data: bytes) -> None:
+    with suppress(corefile.CorefileError):
+        answers.resolve(corefile.parse(data.decode(errors="replace")), NoObjects(), "a.test", wire.A)
+
+
 TARGETS: dict[str, Target] = {
     "json": json_body,
     "yaml": yaml_body,
@@ -247,6 +270,8 @@ TARGETS: dict[str, Target] = {
     "continue": continue_token,
     "cel": expression,
     "query": query,
+    "dns": dns_message,
+    "corefile": corefile_text,
     "spdy": spdy,
     "websocket": websocket,
 }

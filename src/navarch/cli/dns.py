@@ -35,13 +35,15 @@ def command(
 ) -> None:
     """Run the cluster DNS server, at a node's address."""
     from navarch.client.http import HttpClient
+    from navarch.client.informer import InformerFactory
     from navarch.dns.server import DnsConfig, DnsServer
     from navarch.host.daemon import run_agent, run_until_stopped
     from navarch.machinery.clock import RealWorld
 
     networks = tuple(network.strip() for network in clients.split(","))
     config = DnsConfig(
-        address=node_ip,
+        addresses=tuple(node_ip.split(",")),
+        node_name=node_name,
         port=port,
         domain=cluster_domain,
         clients=networks,
@@ -51,6 +53,13 @@ def command(
 
     def make() -> tuple[DnsServer, Callable[[], Awaitable[None]]]:
         client = HttpClient.from_kubeconfig(kubeconfig, "dns")
-        return DnsServer(config, client, RealWorld()), client.close
+        world = RealWorld()
+        informers = InformerFactory(client, world)
+
+        async def close() -> None:
+            await informers.stop()
+            await client.close()
+
+        return DnsServer(config, client, informers, world), close
 
     run_until_stopped(lambda stop_event: run_agent(stop_event, make))

@@ -8,6 +8,7 @@ from contextlib import suppress
 from dataclasses import replace
 
 from navarch.client.http import HttpClient
+from navarch.client.informer import InformerFactory
 from navarch.cluster import firewall, pki, preload, runtime, shims, storage
 from navarch.cluster.addons import Addons
 from navarch.cluster.config import ClusterConfig
@@ -105,7 +106,7 @@ def proxy_config(config: ClusterConfig, node_ip: str) -> ProxyConfig:
 def dns_config(config: ClusterConfig, node_ip: str) -> DnsConfig:
     own = [f"{address}/32" for address in hostname.addresses()]
     return DnsConfig(
-        address=node_ip,
+        addresses=(node_ip,),
         port=config.dns_port,
         domain=config.dns_domain,
         clients=(config.pod_cidr, config.service_cidr, "127.0.0.0/8", f"{node_ip}/32", *own),
@@ -136,7 +137,8 @@ class Node:
         own, shown = serving(config), identities.node.cert
         self.agent = build(settings, config.containerd_socket, self._client, world, own, authority, shown)
         self.proxy = Proxy(proxy_config(config, self._node_ip), self._proxy_client, world, self._client)
-        self.dns = DnsServer(dns_config(config, self._node_ip), self._proxy_client, world)
+        self._informers = InformerFactory(self._admin, world)
+        self.dns = DnsServer(dns_config(config, self._node_ip), self._admin, self._informers, world)
         self._addons = Addons(config, self._node_ip, self._admin, world)
         self.volumes = storage.LocalVolumes(hostname.node_name(), config.volumes, self._volumes_client, world)
         self._tidying: asyncio.Task[None] | None = None
@@ -155,6 +157,7 @@ class Node:
         await self.volumes.stop()
         await self._addons.stop()
         await self.dns.stop()
+        await self._informers.stop()
         await self.proxy.stop()
         for each in (self._client, self._proxy_client, self._admin, self._volumes_client):
             await each.close()

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
+from typing import NamedTuple
 
 from navarch import __version__
 from navarch.dns import wire
@@ -28,97 +29,85 @@ CODES = {
     wire.NXDOMAIN: "NXDOMAIN",
     wire.NOTIMP: "NOTIMP",
     wire.REFUSED: "REFUSED",
+    wire.BADVERS: "BADVERS",
 }
 SECONDS = [0.00025 * 2**i for i in range(16)]
 SIZES = [0, 100, 200, 300, 400, 511, 1023, 2047, 4095, 8291, 16e3, 32e3, 48e3, 64e3]
-SERVER, ZONE, VIEW = "dns://:53", ".", ""
+SERVER, VIEW = "dns://:53", ""
+
+
+class Labels(NamedTuple):
+    """What an answer is counted as."""
+
+    zone: str | None
+    """Of the server block; None where none took the question."""
+    type: int
+    code: int
+    cached: str = ""
+    """`success` or `denial` where it came from the cache, `miss` where the cache did not have it."""
+    dnssec: bool = False
 
 
 class Measures:
-    """Counts questions and answers, and what the servers upstream did."""
+    """Counts questions and answers, and what the servers upstream did. `cached` counts the cache's entries of a type."""
 
-    def __init__(self) -> None:
+    def __init__(self, cached: Callable[[str], int]) -> None:
         self.metrics = metrics = Metrics()
         add_process(metrics)
-        common = ("server", "zone", "view")
-        self._requests = metrics.add(
-            Counter(
-                "coredns_dns_requests_total",
-                "Counter of DNS requests made per zone, protocol and family.",
-                (*common, "proto", "family", "type"),
-            )
+
+        def counter(name: str, help: str, *labels: str) -> Counter:
+            return metrics.add(Counter(f"coredns_{name}_total", help, labels))
+
+        def histogram(name: str, help: str, buckets: Sequence[float], *labels: str) -> Histogram:
+            return metrics.add(Histogram(f"coredns_{name}", help, buckets, labels))
+
+        block, cache = ("server", "zone", "view"), ("server", "zones", "view")
+        self._requests = counter("dns_requests", "Questions.", *block, "proto", "family", "type")
+        self._dnssec = counter("dns_do_requests", "Questions that want the records of DNSSEC.", *block)
+        self._responses = counter("dns_responses", "Answers.", *block, "rcode", "plugin")
+        self._seconds = histogram("dns_request_duration_seconds", "Time from question to answer.", SECONDS, *block)
+        self._asked = histogram("dns_request_size_bytes", "Sizes of questions.", SIZES, *block, "proto")
+        self._said = histogram("dns_response_size_bytes", "Sizes of answers.", SIZES, *block, "proto")
+        self._wanted = counter("cache_requests", "Answers looked for in the cache.", *cache)
+        self._hits = counter("cache_hits", "Answers found in the cache.", *cache, "type")
+        self._misses = counter("cache_misses", "Answers not found in the cache.", *cache)
+        self._upstream = histogram(
+            "proxy_request_duration_seconds", "Time that other servers took.", SECONDS, "proxy_name", "to", "rcode"
         )
-        self._responses = metrics.add(
-            Counter("coredns_dns_responses_total", "Counter of response status codes.", (*common, "rcode", "plugin"))
-        )
-        self._seconds = metrics.add(
-            Histogram(
-                "coredns_dns_request_duration_seconds",
-                "Histogram of the time (in seconds) each request took per zone.",
-                SECONDS,
-                common,
-            )
-        )
-        self._asked, self._said = (
-            metrics.add(
-                Histogram(
-                    f"coredns_dns_{what}_size_bytes",
-                    f"Size of the EDNS0 UDP buffer in bytes (64K for TCP) or of the {what}, per zone and protocol.",
-                    SIZES,
-                    (*common, "proto"),
-                )
-            )
-            for what in ("request", "response")
-        )
-        cache = ("server", "zones", "view")
-        self._cached = metrics.add(
-            Counter("coredns_cache_hits_total", "The count of cache hits.", ("server", "type", "zones", "view"))
-        )
-        self._missed = metrics.add(Counter("coredns_cache_misses_total", "The count of cache misses.", cache))
-        self._wanted = metrics.add(Counter("coredns_cache_requests_total", "The count of cache requests.", cache))
-        self._upstream = metrics.add(
-            Histogram(
-                "coredns_proxy_request_duration_seconds",
-                "Histogram of the time each request took.",
-                SECONDS,
-                ("proxy_name", "to", "rcode"),
-            )
-        )
-        self._rejected = metrics.add(
-            Counter(
-                "coredns_forward_max_concurrent_rejects_total",
-                "Counter of the number of queries rejected because the concurrent queries were at maximum.",
-            )
-        )
+        self._rejected = counter("forward_max_concurrent_rejects", "Questions refused because too many were waiting.")
         self._rejected.add(value=0)
-        info = Gauge("coredns_build_info", "A metric with a constant '1' value.", ("version", "revision", "goversion"))
+        self._reloads_failed = counter("reload_failed", "Corefiles that could not be followed.")
+        self._reloads_failed.add(value=0)
+        entries = metrics.add(Gauge("coredns_cache_entries", "Answers in the cache.", (*cache, "type")))
+        entries.function((SERVER, ".", VIEW, "success"), lambda: cached("success"))
+        entries.function((SERVER, ".", VIEW, "denial"), lambda: cached("denial"))
+        info = Gauge("coredns_build_info", "The server's version.", ("version", "revision", "goversion"))
         metrics.add(info).set(1, (__version__, "", ""))
 
-    def entries(self, successes: Callable[[], int], denials: Callable[[], int]) -> None:
-        """Reads how many answers of others are kept, when somebody asks."""
-        help, labels = "The number of elements in the cache.", ("server", "type", "zones", "view")
-        gauge = self.metrics.add(Gauge("coredns_cache_entries", help, labels))
-        gauge.function((SERVER, "success", ZONE, VIEW), successes)
-        gauge.function((SERVER, "denial", ZONE, VIEW), denials)
-
-    def answered(self, proto: str, family: str, kind: int, asked: int, answer: bytes, seconds: float) -> None:
-        """A question of `asked` bytes for a record type was answered."""
-        self._requests.add((SERVER, ZONE, VIEW, proto, family, TYPES.get(kind, "other")))
-        self._responses.add((SERVER, ZONE, VIEW, CODES.get(answer[3] & 15, "other"), ""))
-        self._seconds.observe(seconds, (SERVER, ZONE, VIEW))
-        self._asked.observe(asked, (SERVER, ZONE, VIEW, proto))
-        self._said.observe(len(answer), (SERVER, ZONE, VIEW, proto))
-
-    def looked_up(self, kept: str) -> None:
-        """An answer of others was wanted; `kept` is `success` or `denial` where there was one, else empty."""
-        self._wanted.add((SERVER, ZONE, VIEW))
-        if kept:
-            self._cached.add((SERVER, kept, ZONE, VIEW))
-        else:
-            self._missed.add((SERVER, ZONE, VIEW))
+    def answered(self, proto: str, client: str, labels: Labels, asked: int, said: int, seconds: float) -> None:
+        """Counts a question of `asked` bytes, and its answer of `said` bytes."""
+        zone = "dropped" if labels.zone is None else f"{labels.zone}."
+        block, transport = (SERVER, zone, VIEW), (SERVER, zone, VIEW, proto)
+        self._requests.add((SERVER, zone, VIEW, proto, "2" if ":" in client else "1", TYPES.get(labels.type, "other")))
+        self._responses.add((SERVER, zone, VIEW, CODES.get(labels.code, "other"), ""))
+        self._seconds.observe(seconds, block)
+        self._asked.observe(asked, transport)
+        self._said.observe(said, transport)
+        if labels.dnssec:
+            self._dnssec.add(block)
+        if labels.cached:
+            self._wanted.add(block)
+            if labels.cached == "miss":
+                self._misses.add(block)
+            else:
+                self._hits.add((*block, labels.cached))
 
     def forwarded(self, server: tuple[str, int], code: int, seconds: float) -> None:
-        self._upstream.observe(seconds, ("forward", f"{server[0]}:{server[1]}", CODES.get(code, "other")))
+        host = f"[{server[0]}]" if ":" in server[0] else server[0]
+        self._upstream.observe(seconds, ("forward", f"{host}:{server[1]}", CODES.get(code, "other")))
 
     def rejected(self) -> None:
         self._rejected.add()
+
+    def reload_failed(self) -> None:
+        self._reloads_failed.add()

@@ -3,11 +3,12 @@ as CoreDNS' kubernetes plugin reads it)."""
 
 from __future__ import annotations
 
-import ipaddress
 from collections.abc import Iterable, Sequence
 from typing import NamedTuple, Protocol
 
 from navarch.client.backends import Endpoint, endpoints, service_of
+from navarch.dns import wire
+from navarch.dns.corefile import Kubernetes
 from navarch.machinery.types import Obj
 
 NAME_SERVER = ("kube-system", "kube-dns")
@@ -15,7 +16,7 @@ NAME_SERVER = ("kube-system", "kube-dns")
 
 
 class Objects(Protocol):
-    """The Services and EndpointSlices that names are made of."""
+    """The objects that names are made of."""
 
     @property
     def revision(self) -> int:
@@ -36,9 +37,9 @@ class Objects(Protocol):
         """The EndpointSlices with an endpoint of that address."""
         ...
 
-    def has_namespace(self, name: str) -> bool:
-        """Whether there is a Service in it."""
-        ...
+    def has_namespace(self, name: str) -> bool: ...
+
+    def has_pod(self, namespace: str, address: str) -> bool: ...
 
 
 class Target(NamedTuple):
@@ -62,7 +63,9 @@ Found = Sequence[Target] | Alias | None
 class Zone:
     """The names of a cluster's domain, and of the addresses in it."""
 
-    def __init__(self, domain: str, objects: Objects) -> None:
+    def __init__(self, domain: str, objects: Objects, options: Kubernetes) -> None:
+        self.ttl = options.ttl
+        self._options = options
         self.domain = domain
         self._objects = objects
         self._suffix = f".{domain}"
@@ -71,10 +74,6 @@ class Zone:
     def serial(self) -> int:
         """A number that grows with the zone's changes."""
         return self._objects.revision & 0xFFFFFFFF
-
-    def holds(self, name: str) -> bool:
-        """Whether a name is in the cluster's domain."""
-        return name == self.domain or name.endswith(self._suffix)
 
     def look_up(self, name: str) -> Found:
         """Returns what a name of the domain leads to."""
@@ -87,16 +86,16 @@ class Zone:
                 return () if self._objects.has_namespace(namespace) else None
             case [*before, service, namespace, "svc"]:
                 return self._service(before, service, namespace)
-            case [dashed, _, "pod"]:
+            case [dashed, namespace, "pod"]:
                 address = _address_of(dashed)
-                return [Target(name, address)] if address else None
+                return [Target(name, address)] if address and self._names_pod(namespace, address) else None
             case _:
                 return None
 
     def name_servers(self) -> Sequence[Target]:
         """Cluster DNS itself."""
         found = self._service([], NAME_SERVER[1], NAME_SERVER[0])
-        return [] if found is None or isinstance(found, Alias) else found[:1]
+        return [] if found is None or isinstance(found, Alias) else found
 
     def names_of(self, address: str) -> list[str]:
         """The Service that has the address, or else the endpoints that do."""
@@ -107,8 +106,13 @@ class Zone:
             if owner := service_of(piece):
                 for endpoint in _ready(piece):
                     if endpoint.address == address:
-                        names[f"{_host(endpoint)}.{self._owner(*owner)}"] = None
+                        names[f"{self._host(endpoint)}.{self._owner(*owner)}"] = None
         return list(names)
+
+    def _names_pod(self, namespace: str, address: str) -> bool:
+        if self._options.pods == "verified":
+            return self._objects.has_pod(namespace, address)
+        return self._options.pods == "insecure" and self._objects.has_namespace(namespace)
 
     def _owner(self, namespace: str, name: str) -> str:
         return f"{name}.{namespace}.svc{self._suffix}"
@@ -121,26 +125,36 @@ class Zone:
         spec, owner = service["spec"], self._owner(namespace, name)
         if spec.get("type") == "ExternalName":
             target: str = (spec.get("externalName") or "").rstrip(".").lower()
-            return Alias(target) if target and not before and not _is_address(target) else None
+            return Alias(target) if wire.is_name(target) and not before and not wire.canonical_address(target) else None
         port, protocol = (label.removeprefix("_") for label in before) if len(before) > 1 else ("", "")
         if spec.get("clusterIP") in ("None", "", None) or len(before) == 1:
             wanted = before[0] if len(before) == 1 else ""
-            return list(_endpoints(self._objects.slices(namespace, name), owner, wanted, port, protocol)) or None
+            return list(self._endpoints(self._objects.slices(namespace, name), owner, wanted, port, protocol)) or None
         numbers = [p["port"] for p in spec.get("ports") or () if _matches(p, port, protocol)]
         addresses = spec.get("clusterIPs") or [spec["clusterIP"]]
         return [Target(owner, address, number) for number in numbers for address in addresses] or None
 
+    def _endpoints(self, slices: Iterable[Obj], owner: str, wanted: str, port: str, protocol: str) -> Iterable[Target]:
+        for piece in slices:
+            ports = piece.get("ports") or ()
+            numbers = [p.get("port") or 0 for p in ports if _matches(p, port, protocol)]
+            if not ports and not port:
+                numbers = [0]
+            for endpoint in _ready(piece) if numbers else ():
+                host = self._host(endpoint)
+                if wanted in ("", host):
+                    yield from (Target(f"{host}.{owner}", endpoint.address, number) for number in numbers)
 
-def _endpoints(slices: Iterable[Obj], owner: str, wanted: str, port: str, protocol: str) -> Iterable[Target]:
-    for piece in slices:
-        ports = piece.get("ports") or ()
-        numbers = [p.get("port") or 0 for p in ports if _matches(p, port, protocol)]
-        if not ports and not port:
-            numbers = [0]
-        for endpoint in _ready(piece) if numbers else ():
-            host = _host(endpoint)
-            if wanted in ("", host):
-                yield from (Target(f"{host}.{owner}", endpoint.address, number) for number in numbers)
+    def _host(self, endpoint: Endpoint) -> str:
+        """Returns an endpoint's label below its Service: its hostname, or its address with dashes."""
+        if endpoint.hostname:
+            return endpoint.hostname.lower()
+        if self._options.endpoint_pod_names:
+            pod: str = (endpoint.target or {}).get("name", "")
+            if pod.isascii() and "." not in pod and wire.is_name(pod):
+                return pod.lower()
+        dashed = endpoint.address.replace(".", "-").replace(":", "-")
+        return f"{dashed}0" if dashed.endswith("-") else dashed
 
 
 def addresses_of(piece: Obj) -> list[str]:
@@ -153,14 +167,6 @@ def _ready(piece: Obj) -> Iterable[Endpoint]:
     return () if piece.get("addressType") == "FQDN" else (e for e in endpoints(piece) if e.ready)
 
 
-def _host(endpoint: Endpoint) -> str:
-    """An endpoint's label below its Service: its hostname, or its address with dashes."""
-    if endpoint.hostname:
-        return endpoint.hostname.lower()
-    dashed = endpoint.address.replace(".", "-").replace(":", "-")
-    return f"{dashed}0" if dashed.endswith("-") else dashed
-
-
 def _matches(port: Obj, name: str, protocol: str) -> bool:
     named = not name or (port.get("name") or "").lower() == name
     return named and (not protocol or port.get("protocol", "TCP").lower() == protocol)
@@ -170,12 +176,4 @@ def _address_of(label: str) -> str:
     """The address in a pod's name, `10-244-0-7`; empty where there is none."""
     four = label.count("-") == 3 and "--" not in label
     text = label.replace("-", "." if four else ":")
-    return text if _is_address(text) else ""
-
-
-def _is_address(text: str) -> bool:
-    try:
-        ipaddress.ip_address(text)
-    except ValueError:
-        return False
-    return True
+    return wire.canonical_address(text)

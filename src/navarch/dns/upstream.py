@@ -1,28 +1,34 @@
-"""The name servers that everything outside the cluster is asked of, and what they said lately."""
+"""Asks the name servers outside the cluster, and knows which of them are silent or send our questions back to us."""
 
 from __future__ import annotations
 
 import asyncio
+import itertools
+import math
 import os
-import struct
-import time
-from collections.abc import Sequence
+import socket
+from collections.abc import Callable, Coroutine, Sequence
+from contextlib import suppress
 from pathlib import Path
-from typing import NamedTuple
+from typing import Any, TypeVar
 
 from navarch.dns import wire
+from navarch.dns.answers import Forwarded
+from navarch.dns.cache import AnswerCache, Query
+from navarch.dns.corefile import Forward, NameServer
 from navarch.dns.metrics import Measures
+from navarch.dns.wire import Reply
+from navarch.machinery.clock import World
 
 TIMEOUT = 2.0
 """Seconds that one server has for an answer."""
 SERVERS = 3
-"""How many of a resolv.conf are used, as libc does it."""
-KEPT_SECONDS = 30
-KEPT_LIMIT = 10_000
-KEPT_LENGTH = 4096
-"""Bytes of a question and its answer from which on they are not kept."""
+"""How many are asked for one question, and how many of a resolv.conf are used, as libc does it."""
 LOOK_SECONDS = 5.0
 """Between two looks at resolv.conf: a machine may move to another network."""
+SHUNNED_SECONDS = 30.0
+"""For how long a silent server is asked last, and one that loops is not asked."""
+T = TypeVar("T")
 
 
 class ResolvConf:
@@ -31,145 +37,126 @@ class ResolvConf:
     def __init__(self, path: Path, port: int) -> None:
         self._path = path
         self._port = port
-        self._looked = 0.0
-        self._stamp = -1
-        self._servers: Sequence[tuple[str, int]] = ()
+        self._looked = -math.inf
+        self._servers: Sequence[NameServer] = ()
 
-    def __call__(self) -> Sequence[tuple[str, int]]:
-        now = time.monotonic()
-        if self._stamp == -1 or now - self._looked > LOOK_SECONDS:
-            self._looked = now
-            try:
-                stamp = self._path.stat().st_mtime_ns
-                if stamp != self._stamp:
-                    self._servers, self._stamp = self._read(), stamp
-            except OSError:
-                self._servers, self._stamp = (), -1
+    def servers(self, now: float) -> Sequence[NameServer]:
+        if now - self._looked > LOOK_SECONDS:
+            self._looked, self._servers = now, ()
+            with suppress(OSError):
+                lines = map(str.split, self._path.read_text(errors="replace").splitlines())
+                hosts = [words[1] for words in lines if len(words) >= 2 and words[0] == "nameserver"]
+                self._servers = [(host, self._port) for host in hosts[:SERVERS]]
         return self._servers
-
-    def _read(self) -> Sequence[tuple[str, int]]:
-        lines = self._path.read_text().splitlines()
-        servers = [words[1] for line in lines if len(words := line.split()) >= 2 and words[0] == "nameserver"]
-        return tuple((server, self._port) for server in servers[:SERVERS])
-
-
-class _Kept(NamedTuple):
-    message: bytes
-    lifetimes: Sequence[int]
-    since: float
-    until: float
 
 
 class Upstream:
-    """Asks the servers in turn until one answers; the one that did is asked first from then on."""
+    """Forwards questions under one Corefile, and caches the answers."""
 
-    def __init__(self, servers: ResolvConf, measures: Measures) -> None:
-        self._servers = servers
-        self._measures = measures
-        self._best: tuple[str, int] | None = None
-        self._kept: dict[tuple[bytes, bool], _Kept] = {}
-        self._asking: dict[tuple[bytes, bool], asyncio.Future[bytes | None]] = {}
-        measures.entries(lambda: self._count(wire.NOERROR), lambda: self._count(wire.NXDOMAIN))
+    def __init__(
+        self, resolv_conf: ResolvConf, measures: Measures, world: World, on_loop: Callable[[NameServer], None]
+    ) -> None:
+        self.cache = AnswerCache()
+        self._resolv_conf, self._measures, self._world, self._on_loop = resolv_conf, measures, world, on_loop
+        self._asking: dict[Query, asyncio.Task[Reply]] = {}
+        self._tasks: set[asyncio.Task[Any]] = set()
+        self._turns = itertools.count()
+        self._silent_until: dict[NameServer, float] = {}
+        self._looping_until: dict[NameServer, float] = {}
+        self._probes: dict[str, NameServer] = {}
 
-    def _count(self, code: int) -> int:
-        return sum(kept.message[3] & 15 == code for kept in self._kept.values())
+    def close(self) -> None:
+        for task in self._tasks:
+            task.cancel()
 
-    def recall(self, message: bytes, stream: bool) -> bytes | None:
-        """Returns what was answered to the same question lately, with its times to live as they are now."""
-        key, now = (message[2:], stream), time.monotonic()
-        kept = self._kept.get(key)
-        if kept is None or kept.until <= now:
-            self._kept.pop(key, None)
-            self._measures.looked_up("")
-            return None
-        self._measures.looked_up("denial" if kept.message[3] & 15 else "success")
-        answer, age = bytearray(kept.message), int(now - kept.since)
-        answer[:2] = message[:2]
-        for at in kept.lifetimes if age else ():
-            (lifetime,) = struct.unpack_from("!I", answer, at)
-            struct.pack_into("!I", answer, at, lifetime - age)
-        return bytes(answer)
+    def _start(self, work: Coroutine[Any, Any, T]) -> asyncio.Task[T]:
+        task = asyncio.create_task(work)
+        self._tasks.add(task)
+        task.add_done_callback(self._tasks.discard)
+        return task
 
-    async def ask(self, message: bytes, stream: bool) -> bytes | None:
-        """The answer over TCP (`stream`) or UDP, or None where no server gave one. Who asks the same meanwhile waits for the
-        same answer: a thousand open questions would be a thousand chances to answer one in the server's name."""
-        if found := self.recall(message, stream):
-            return found
-        key = message[2:], stream
-        if (asking := self._asking.get(key)) is None:
-            asking = self._asking[key] = asyncio.ensure_future(self._ask_in_turn(message, stream))
-            asking.add_done_callback(lambda _: self._asking.pop(key))
-        answer = await asyncio.shield(asking)
-        return message[:2] + answer[2:] if answer else None
+    async def ask(self, query: Query, forwarded: Forwarded) -> Reply:
+        """Returns the answer. Who asks the same meanwhile waits for the same answer: so a question passes a loop only once,
+        and nobody gets a thousand chances to answer it in the server's name."""
+        if server := self._probes.pop(query.name, None):
+            self._looping_until[server] = self._world.monotonic() + SHUNNED_SECONDS
+            self._on_loop(server)
+            return wire.FAILED
+        if (asking := self._asking.get(query)) is None:
+            asking = self._asking[query] = self._start(self._ask_in_turn(query, forwarded))
+            asking.add_done_callback(lambda _: self._asking.pop(query))
+        return await asyncio.shield(asking)
 
-    async def _ask_in_turn(self, message: bytes, stream: bool) -> bytes | None:
-        servers = self._servers()
-        for server in sorted(servers, key=lambda server: server != self._best):
-            started = time.monotonic()
-            number = os.urandom(2)  # not the client's: who knows it could answer in the server's name, for all to hear
-            answer = await (_ask_stream if stream else _ask)(server, number + message[2:])
-            if answer:
-                self._best = server
-                self._measures.forwarded(server, answer[3] & 15, time.monotonic() - started)
-                self._keep(message, stream, answer)
-                return answer
-            self._measures.forwarded(server, wire.SERVFAIL, time.monotonic() - started)
-        return None
+    def _servers(self, forward: Forward) -> list[NameServer]:
+        """Returns the servers in the order in which they are asked."""
+        now = self._world.monotonic()
+        named = (
+            each for server in forward.servers for each in ([server] if server else self._resolv_conf.servers(now))
+        )
+        servers = [server for server in named if self._looping_until.get(server, now) <= now]
+        if forward.policy == "random":
+            self._world.random().shuffle(servers)
+        elif forward.policy == "round_robin" and servers:
+            servers.insert(0, servers.pop(next(self._turns) % len(servers)))
+        return sorted(servers, key=lambda server: self._silent_until.get(server, now) > now)[:SERVERS]
 
-    def _keep(self, message: bytes, stream: bool, answer: bytes) -> None:
-        if len(message) + len(answer) > KEPT_LENGTH:
-            return
-        try:
-            said = wire.parse_answer(answer)
-        except wire.FormatError:
-            return
-        if said.code in (wire.NOERROR, wire.NXDOMAIN) and not said.truncated and said.lifetime:
-            if len(self._kept) >= KEPT_LIMIT:
-                del self._kept[next(iter(self._kept))]
-            now = time.monotonic()
-            until = now + min(said.lifetime, KEPT_SECONDS)
-            self._kept[message[2:], stream] = _Kept(answer, said.lifetimes, now, until)
-
-
-async def _ask(server: tuple[str, int], message: bytes) -> bytes | None:
-    loop = asyncio.get_running_loop()
-    answered: asyncio.Future[bytes] = loop.create_future()
-    try:
-        transport, _ = await loop.create_datagram_endpoint(lambda: _Answer(message[:2], answered), remote_addr=server)
-    except OSError:
-        return None
-    try:
-        transport.sendto(message)
-        return await asyncio.wait_for(answered, TIMEOUT)
-    except (TimeoutError, OSError):
-        return None
-    finally:
-        transport.close()
-
-
-async def _ask_stream(server: tuple[str, int], message: bytes) -> bytes | None:
-    try:
-        async with asyncio.timeout(TIMEOUT):
-            reader, writer = await asyncio.open_connection(*server)
+    async def _ask_in_turn(self, query: Query, forwarded: Forwarded) -> Reply:
+        for server in self._servers(forwarded.forward):
+            started = self._world.monotonic()
             try:
-                writer.write(struct.pack("!H", len(message)) + message)
-                (length,) = struct.unpack("!H", await reader.readexactly(2))
-                return await reader.readexactly(length)
-            finally:
-                writer.close()
-    except (OSError, TimeoutError, asyncio.IncompleteReadError):
-        return None
+                message = await exchange(server, query, forwarded.forward.force_tcp)
+                reply = self.cache.put(query, message, forwarded.block.cache, self._world.monotonic())
+            except (OSError, EOFError, wire.FormatError):
+                now = self._world.monotonic()
+                self._measures.forwarded(server, wire.SERVFAIL, now - started)
+                if self._silent_until.get(server, now) <= now:
+                    self._silent_until[server] = now + SHUNNED_SECONDS
+                    self._start(self._probe(server, forwarded))
+            else:
+                self._measures.forwarded(server, reply.code, self._world.monotonic() - started)
+                return reply
+        return wire.FAILED
+
+    async def _probe(self, server: NameServer, forwarded: Forwarded) -> None:
+        """Asks a server that gave no answer for a random name. If that comes back to us, there is a loop; if it is
+        answered, the server is well. The name is of no client's choice, or its owner could feign a loop."""
+        zone = max(forwarded.zone, forwarded.forward.zones[0], key=len)
+        name = f"{os.urandom(12).hex()}.{zone}".removesuffix(".")
+        self._probes[name] = server
+        try:
+            with suppress(OSError, EOFError, wire.FormatError):
+                await exchange(server, Query(forwarded.zone, name, wire.HINFO, 0), forwarded.forward.force_tcp)
+                self._silent_until.pop(server, None)
+        finally:
+            self._probes.pop(name, None)
 
 
-class _Answer(asyncio.DatagramProtocol):
-    def __init__(self, message_id: bytes, answered: asyncio.Future[bytes]) -> None:
-        self._id = message_id
-        self._answered = answered
+async def exchange(server: NameServer, query: Query, force_tcp: bool) -> bytes:
+    """Returns a server's whole answer. Raises OSError, EOFError or FormatError.
 
-    def datagram_received(self, data: bytes, addr: tuple[str, int]) -> None:
-        if len(data) >= 12 and data[:2] == self._id and not self._answered.done():
-            self._answered.set_result(data)
+    Id and port are random and never the client's: who knows them could answer in the server's name, for all to hear."""
+    message = wire.pack_question(int.from_bytes(os.urandom(2)), query.name, query.type, query.dnssec)
+    question = wire.parse_question(message)
+    async with asyncio.timeout(TIMEOUT):
+        if not force_tcp and not wire.is_truncated(answer := await _over_udp(server, message, question)):
+            return answer
+        reader, writer = await asyncio.open_connection(*server)
+        try:
+            writer.write(len(message).to_bytes(2) + message)
+            answer = await reader.readexactly(int.from_bytes(await reader.readexactly(2)))
+        finally:
+            writer.close()
+    if not wire.is_answer_to(question, answer):
+        raise wire.FormatError(None)
+    return answer
 
-    def error_received(self, exc: Exception) -> None:
-        if not self._answered.done():
-            self._answered.set_exception(exc)
+
+async def _over_udp(server: NameServer, message: bytes, question: wire.Question) -> bytes:
+    family, kind, _, _, address = socket.getaddrinfo(*server, type=socket.SOCK_DGRAM, flags=socket.AI_NUMERICHOST)[0]
+    with socket.socket(family, kind) as end:
+        end.setblocking(False)
+        end.connect(address)
+        end.send(message)
+        while not wire.is_answer_to(question, answer := await asyncio.get_running_loop().sock_recv(end, 4096)):
+            await asyncio.sleep(0)
+        return answer

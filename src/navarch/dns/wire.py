@@ -1,44 +1,77 @@
-"""DNS messages on the wire (RFC 1035, RFC 6891): just what a cluster's server reads and writes. Pure functions."""
+"""DNS messages on the wire (RFC 1035, RFC 6891): just what a cluster's server reads and writes. Pure functions.
+
+A name is text in lower case, without the last dot, with one character for each byte.
+"""
 
 from __future__ import annotations
 
 import ipaddress
+import socket
 import struct
 from collections.abc import Sequence
 from typing import NamedTuple
 
-A, NS, CNAME, SOA, PTR, MX, TXT, AAAA, SRV, OPT, HTTPS, ANY = 1, 2, 5, 6, 12, 15, 16, 28, 33, 41, 65, 255
+A, NS, CNAME, SOA, PTR, HINFO, MX, TXT, AAAA, SRV, OPT, HTTPS = 1, 2, 5, 6, 12, 13, 15, 16, 28, 33, 41, 65
+IXFR, AXFR, ANY = 251, 252, 255
 IN = 1
-NOERROR, FORMERR, SERVFAIL, NXDOMAIN, NOTIMP, REFUSED = 0, 1, 2, 3, 4, 5
-QR, AA, TC, RD, RA = 0x8000, 0x0400, 0x0200, 0x0100, 0x0080
+NOERROR, FORMERR, SERVFAIL, NXDOMAIN, NOTIMP, REFUSED, BADVERS = 0, 1, 2, 3, 4, 5, 16
+QR, AA, TC, RD, RA, AD, CD = 0x8000, 0x0400, 0x0200, 0x0100, 0x0080, 0x0020, 0x0010
 OPCODE = 0x7800
+DO = 0x8000
+"""A flag of EDNS: the client wants the records of DNSSEC."""
 MAX_UDP = 512
 MAX_TCP = 65535
 MAX_EDNS = 1232
 """The largest answer over UDP (the DNS flag day's figure): larger ones are truncated and asked again over TCP."""
+MAX_TTL = 0x7FFFFFFF
+REVERSE_ZONES = ("in-addr.arpa", "ip6.arpa")
+INNER_DOT = "\N{ONE DOT LEADER}"
+"""Stands for a dot inside a label."""
+_NAMES_IN_DATA = {
+    **dict.fromkeys((NS, 3, 4, CNAME, 7, 8, 9, PTR), (0, 1)),
+    **dict.fromkeys((SOA, 14, 17), (0, 2)),
+    **dict.fromkeys((MX, 18, 21), (2, 1)),
+    SRV: (6, 1),
+}
+"""Record types whose data may have compressed names (RFC 3597, 4): where those begin, and how many they are."""
 
 
 class Question(NamedTuple):
     id: int
     flags: int
     name: str
-    """In lower case, without the last dot."""
     type: int
     raw: bytes
     """The question section as it was sent: its case comes back in the answer."""
-    size: int
+    size: int = MAX_UDP
     """How large an answer over UDP may be."""
-    edns: bool
-    """Whether it says so: answers then do as well."""
+    edns: int | None = None
+    """The version of EDNS, where the client speaks it."""
+    dnssec: int = 0
+    """Its flags DO and CD, on which the answers of others depend."""
 
 
 class Record(NamedTuple):
-    """A resource record. `name` is the owner; `data` is packed by `pack_*`."""
+    """A resource record. `name` is the owner; `data` is packed by `pack_*`, with names written out."""
 
     name: str
     type: int
     ttl: int
     data: bytes
+
+
+class Reply(NamedTuple):
+    """The answer to a question."""
+
+    code: int
+    answers: Sequence[Record] = ()
+    authority: Sequence[Record] = ()
+    additional: Sequence[Record] = ()
+    flags: int = AA
+    """Of AA, TC and AD."""
+
+
+FAILED = Reply(SERVFAIL, flags=0)
 
 
 class FormatError(Exception):
@@ -50,8 +83,55 @@ class FormatError(Exception):
         self.code = code
 
 
+# -- names and addresses
+
+
+def is_name(name: str) -> bool:
+    """Whether a name and its labels have lengths that a message can carry."""
+    return len(name) <= 253 and all(0 < len(label) < 64 for label in name.split("."))
+
+
+def pack_name(name: str) -> bytes:
+    labels = "".join([chr(len(label)) + label for label in name.split(".")]) if name else ""
+    return labels.replace(INNER_DOT, ".").encode("latin-1") + b"\0"
+
+
+def unpack_name(packed: bytes) -> str:
+    text, at = packed.lower().decode("latin-1"), 0
+    labels: list[str] = []
+    while length := packed[at]:
+        labels.append(text[at + 1 : at + 1 + length].replace(".", INNER_DOT))
+        at += 1 + length
+    return ".".join(labels)
+
+
+def pack_address(address: str) -> bytes:
+    return socket.inet_pton(socket.AF_INET6 if ":" in address else socket.AF_INET, address)
+
+
+def canonical_address(text: str) -> str:
+    """Returns an address as it is usually written; empty where it is none."""
+    try:
+        return str(ipaddress.ip_address(pack_address(text)))
+    except (OSError, ValueError):
+        return ""
+
+
+def reversed_address(name: str) -> str:
+    """Returns the address whose reverse name this is; empty where it is none."""
+    labels = name.split(".")[-3::-1]
+    if name.endswith(".in-addr.arpa") and ":" not in name:
+        return canonical_address(".".join(labels))
+    if name.endswith(".ip6.arpa") and len(labels) == 32:
+        return canonical_address(":".join("".join(labels[at : at + 4]) for at in range(0, 32, 4)))
+    return ""
+
+
+# -- reading
+
+
 def parse_question(message: bytes) -> Question:
-    """The one question of a query. Raises FormatError."""
+    """Reads the one question of a query. Raises FormatError."""
     if len(message) < 12:
         raise FormatError(None)
     message_id, flags, questions, _, _, additional = struct.unpack_from("!6H", message)
@@ -59,62 +139,97 @@ def parse_question(message: bytes) -> Question:
         raise FormatError(None)  # an answer: never answered, or two servers could talk for ever
     if flags & OPCODE:
         raise FormatError(message_id, NOTIMP)
-    if questions != 1:
-        raise FormatError(message_id)
-    labels: list[str] = []
-    at = 12
     try:
-        while length := message[at]:
-            if length > 63 or at > 12 + 255:
-                raise FormatError(message_id)
-            label = message[at + 1 : at + 1 + length]
-            if len(label) != length:
-                raise FormatError(message_id)
-            labels.append(label.decode("ascii").lower())
-            at += 1 + length
-        kind, klass = struct.unpack_from("!HH", message, at + 1)
-    except (IndexError, struct.error, UnicodeDecodeError):
+        name, at = _read_name(message, 12)
+        kind, klass = struct.unpack_from("!HH", message, at)
+        size, edns, edns_flags = MAX_UDP, None, 0
+        if additional and message[at + 4 : at + 7] == bytes([0, 0, OPT]):
+            size, edns, edns_flags = struct.unpack_from("!HxBH", message, at + 7)
+    except (IndexError, struct.error):
         raise FormatError(message_id) from None
-    if klass != IN:
+    if questions != 1 or name != message[12:at]:
+        raise FormatError(message_id)
+    if klass != IN or kind in (AXFR, IXFR):
         raise FormatError(message_id, REFUSED)
-    end = at + 5
-    edns = bool(additional) and message[end : end + 3] == b"\0\0" + bytes([OPT])
-    size = MAX_UDP
-    if edns and len(message) >= end + 5:
-        size = min(max(struct.unpack_from("!H", message, end + 3)[0], MAX_UDP), MAX_EDNS)
-    return Question(message_id, flags, ".".join(labels), kind, message[12:end], size, edns)
+    size, dnssec = min(max(size, MAX_UDP), MAX_EDNS), edns_flags & DO | flags & CD
+    return Question(message_id, flags, unpack_name(name), kind, message[12 : at + 4], size, edns, dnssec)
 
 
-def pack_name(name: str) -> bytes:
-    if not name:
-        return b"\0"
-    return b"".join(bytes([len(label)]) + label.encode() for label in name.split(".")) + b"\0"
+def is_answer_to(question: Question, message: bytes) -> bool:
+    """Whether a message has a question's id and repeats it. A server that could not read it repeats nothing."""
+    if len(message) < 12:
+        return False
+    message_id, flags = struct.unpack_from("!HH", message)
+    repeated = message[12 : 12 + len(question.raw)].lower() == question.raw.lower()
+    return message_id == question.id and bool(flags & QR) and (repeated or flags & 15 in (FORMERR, NOTIMP, REFUSED))
 
 
-def pack_question(message_id: int, name: str, kind: int) -> bytes:
-    """A whole query of our own. Raises ValueError for what is no name."""
-    extra = struct.pack("!BHHIH", 0, OPT, MAX_EDNS, 0, 0)
-    labels = name.encode("ascii").split(b".")
-    if not all(0 < len(label) < 64 for label in labels) or len(name) > 253:
-        raise ValueError(name)
-    return struct.pack("!6H", message_id, RD, 1, 0, 0, 1) + pack_name(name) + struct.pack("!HH", kind, IN) + extra
+def is_truncated(message: bytes) -> bool:
+    return bool(message[2] << 8 & TC)
 
 
-def pack_address(address: str) -> bytes:
-    return ipaddress.ip_address(address).packed
-
-
-def reversed_address(name: str) -> str:
-    """The address whose reverse name this is (in-addr.arpa, ip6.arpa); empty where it is none."""
+def parse_answer(message: bytes) -> Reply:
+    """Reads an answer. Raises FormatError."""
+    sections: tuple[list[Record], list[Record], list[Record]] = ([], [], [])
     try:
-        if name.endswith(".in-addr.arpa"):
-            return str(ipaddress.IPv4Address(".".join(reversed(name.split(".")[:-2]))))
-        if name.endswith(".ip6.arpa"):
-            digits = "".join(reversed(name.split(".")[:-2]))
-            return str(ipaddress.IPv6Address(int(digits, 16))) if len(digits) == 32 else ""
-    except ValueError:
-        pass
-    return ""
+        _, flags, questions, *counts = struct.unpack_from("!6H", message)
+        at = 12
+        for _ in range(questions):
+            at = _read_name(message, at)[1] + 4
+        for section, count in zip(sections, counts, strict=True):
+            for _ in range(count):
+                record, at = _read_record(message, at)
+                if record.type != OPT:
+                    section.append(record)
+    except (IndexError, struct.error):
+        raise FormatError(None) from None
+    return Reply(flags & 15, *sections, flags & (AA | TC | AD))
+
+
+def _read_record(message: bytes, at: int) -> tuple[Record, int]:
+    owner, at = _read_name(message, at)
+    kind, _, ttl, length = struct.unpack_from("!HHIH", message, at)
+    start, end = at + 10, at + 10 + length
+    offset, names = _NAMES_IN_DATA.get(kind, (0, 0))
+    at = start + offset
+    data = message[start:at]
+    for _ in range(names):
+        name, at = _read_name(message, at)
+        data += name
+    if not at <= end <= len(message) or (names and end - at != (20 if kind == SOA else 0)):
+        raise IndexError("a record's data is not as long as it says")
+    return Record(unpack_name(owner), kind, ttl if ttl <= MAX_TTL else 0, data + message[at:end]), end
+
+
+def _read_name(message: bytes, at: int) -> tuple[bytes, int]:
+    """Returns a packed name without pointers, and where the message goes on after it. Raises IndexError."""
+    name, after = b"", 0
+    for _ in range(160):
+        length = message[at]
+        if length >= 0xC0:
+            after = after or at + 2
+            at = (length & 0x3F) << 8 | message[at + 1]
+        elif length > 63 or len(name) > 254:
+            break
+        elif length:
+            name += message[at : at + 1 + length]
+            at += 1 + length
+        else:
+            return name + b"\0", after or at + 1
+    raise IndexError("a name does not end")
+
+
+# -- writing
+
+
+def pack_question(message_id: int, name: str, kind: int, dnssec: int = 0) -> bytes:
+    """Returns a whole query of our own."""
+    header = struct.pack("!6H", message_id, RD | AD | dnssec & CD, 1, 0, 0, 1)
+    return header + pack_name(name) + struct.pack("!HH", kind, IN) + _pack_edns(NOERROR, dnssec)
+
+
+def _pack_edns(code: int, dnssec: int) -> bytes:
+    return struct.pack("!BHHBBHH", 0, OPT, MAX_EDNS, code >> 4, 0, dnssec & DO, 0)
 
 
 def pack_srv(port: int, target: str, priority: int = 0, weight: int = 100) -> bytes:
@@ -127,120 +242,51 @@ def pack_txt(text: str) -> bytes:
 
 
 def pack_soa(zone: str, serial: int, ttl: int) -> bytes:
-    return (
-        pack_name(f"ns.dns.{zone}")
-        + pack_name(f"hostmaster.{zone}")
-        + struct.pack("!5I", serial, 7200, 1800, 86400, ttl)
-    )
+    times = struct.pack("!5I", serial, 7200, 1800, 86400, ttl)
+    return pack_name(f"ns.dns.{zone}") + pack_name(f"hostmaster.{zone}") + times
 
 
-def pack_record(question: Question, record: Record) -> bytes:
-    """A record; as much of its name as the question's has too is a pointer there."""
-    header = struct.pack("!HHIH", record.type, IN, record.ttl, len(record.data))
-    before: list[str] = []
-    rest = record.name
-    while rest:
-        if question.name == rest or question.name.endswith(f".{rest}"):
-            at = 12 + len(question.name) - len(rest)
-            head = pack_name(".".join(before))[:-1] if before else b""
-            return head + struct.pack("!H", 0xC000 | at) + header + record.data
-        label, _, rest = rest.partition(".")
-        before.append(label)
-    return pack_name(record.name) + header + record.data
+def pack_answer(question: Question, reply: Reply, limit: int = MAX_TCP) -> bytes:
+    """Returns the whole answer, or as many records as fit into `limit` bytes and the mark that there are more: some
+    resolvers take what they get, others ask again over TCP. Additional records are left out without that mark."""
+    flags = QR | RA | question.flags & (RD | CD) | reply.flags | reply.code & 15
+    if not (question.flags & AD or question.dnssec & DO):
+        flags &= ~AD
+    edns = b"" if question.edns is None else _pack_edns(reply.code, question.dnssec)
+    message = bytearray(12) + question.raw
+    places: dict[bytes, int] = {}
+    _compress(question.raw[:-4].lower(), 12, places)
+    counts = [0, 0, 1 if edns else 0]
+    sections = enumerate((reply.answers, reply.authority, reply.additional))
+    for section, record in ((section, record) for section, records in sections for record in records):
+        packed = _pack_record(record, len(message), places)
+        if len(message) + len(packed) + len(edns) > limit:
+            flags |= TC if section < 2 else 0
+            break
+        message += packed
+        counts[section] += 1
+    struct.pack_into("!6H", message, 0, question.id, flags, 1, *counts)
+    return bytes(message + edns)
 
 
-def pack_answer(
-    question: Question,
-    code: int,
-    answers: Sequence[Record] = (),
-    authority: Sequence[Record] = (),
-    additional: Sequence[Record] = (),
-    *,
-    authoritative: bool = True,
-    limit: int = 0,
-) -> bytes:
-    """The whole answer, or as many records as fit into `limit` bytes and the mark that there are more: some resolvers take
-    what they get, others ask again over TCP."""
-    flags = QR | RA | (question.flags & RD) | (AA if authoritative else 0) | code
-    edns = struct.pack("!BHHIH", 0, OPT, MAX_EDNS, 0, 0) if question.edns else b""
-    left = (limit or MAX_TCP) - 12 - len(question.raw) - len(edns)
-    counts: list[int] = []
-    parts: list[bytes] = []
-    for section in (answers, authority, additional):
-        count = 0
-        for record in section if left >= 0 else ():
-            packed = pack_record(question, record)
-            left -= len(packed)
-            if left < 0:
-                flags |= TC
-                break
-            parts.append(packed)
-            count += 1
-        counts.append(count)
-    counts[2] += int(question.edns)
-    return struct.pack("!6H", question.id, flags, 1, *counts) + question.raw + b"".join(parts) + edns
+def _pack_record(record: Record, at: int, places: dict[bytes, int]) -> bytes:
+    owner, data = _compress(pack_name(record.name), at, places), record.data
+    if record.type in (CNAME, NS, PTR):
+        data = _compress(data, at + len(owner) + 10, places)
+    return owner + struct.pack("!HHIH", record.type, IN, record.ttl, len(data)) + data
+
+
+def _compress(name: bytes, at: int, places: dict[bytes, int]) -> bytes:
+    """Returns a name that is to stand at `at`, with a pointer for the end that the message has already. Notes the rest."""
+    start = 0
+    while length := name[start]:
+        if place := places.get(name[start:]):
+            return name[:start] + (0xC000 | place).to_bytes(2)
+        if at + start < 0x4000:
+            places[name[start:]] = at + start
+        start += 1 + length
+    return name
 
 
 def pack_error(message_id: int, code: int) -> bytes:
     return struct.pack("!6H", message_id, QR | code, 0, 0, 0, 0)
-
-
-class Answer(NamedTuple):
-    """The answer of another server."""
-
-    code: int
-    truncated: bool
-    records: list[Record]
-    """Of the answer section; names in them are written out."""
-    lifetimes: list[int]
-    """Where the message has the times to live of its records."""
-    lifetime: int
-    """The shortest of them; 0 where there is no record."""
-
-
-def parse_answer(message: bytes) -> Answer:
-    """Reads an answer. Raises FormatError."""
-    records: list[Record] = []
-    lifetimes: list[int] = []
-    shortest = MAX_TTL
-    try:
-        _, flags, questions, answers, authority, additional = struct.unpack_from("!6H", message)
-        at = 12
-        for _ in range(questions):
-            at = _read_name(message, at)[1] + 4
-        for index in range(answers + authority + additional):
-            name, at = _read_name(message, at)
-            kind, _, ttl, length = struct.unpack_from("!HHIH", message, at)
-            start, end = at + 10, at + 10 + length
-            if end > len(message):
-                raise FormatError(None)
-            if kind != OPT:
-                lifetimes.append(at + 4)
-                shortest = min(shortest, ttl)
-            if index < answers:
-                data = pack_name(_read_name(message, start)[0]) if kind == CNAME else message[start:end]
-                records.append(Record(name, kind, ttl, data))
-            at = end
-    except (IndexError, struct.error, UnicodeDecodeError):
-        raise FormatError(None) from None
-    return Answer(flags & 15, bool(flags & TC), records, lifetimes, shortest if lifetimes else 0)
-
-
-MAX_TTL = 0x7FFFFFFF
-
-
-def _read_name(message: bytes, at: int) -> tuple[str, int]:
-    """A name, and where the message goes on after it."""
-    labels: list[str] = []
-    after = 0
-    for _ in range(128):
-        length = message[at]
-        if length >= 0xC0:
-            after = after or at + 2
-            at = (length & 0x3F) << 8 | message[at + 1]
-        elif length:
-            labels.append(message[at + 1 : at + 1 + length].decode("ascii").lower())
-            at += 1 + length
-        else:
-            return ".".join(labels), after or at + 1
-    raise FormatError(None)  # a loop of pointers

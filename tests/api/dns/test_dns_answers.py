@@ -1,9 +1,11 @@
-"""What cluster DNS answers, asked over the wire: names and outcomes as CoreDNS has them for the same objects."""
+"""What cluster DNS answers, asked over the wire: the names of the Kubernetes DNS specification, and those that CoreDNS adds."""
 
 from __future__ import annotations
 
 import asyncio
 import ipaddress
+import itertools
+import random
 import socket
 import struct
 import tracemalloc
@@ -13,15 +15,13 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from tests.fuzz.mutate import mutated
+from tests.support.dns import HOST, Client, Told, cluster_dns
 
 from navarch.client.resources import ENDPOINT_SLICES, SERVICES
 from navarch.dns import wire
-from navarch.dns.server import DnsConfig, DnsServer
-from navarch.machinery.clock import RealWorld
-from navarch.testing.inprocess import api_server, until
+from navarch.testing.inprocess import api_server
 
-HOST = "127.0.0.1"
-SOA = "cluster.local SOA"
 PORT = {"name": "http", "port": 80, "protocol": "TCP"}
 
 
@@ -66,108 +66,10 @@ OBJECTS = (
     (SERVICES, service("ring", type="ExternalName", externalName="ring.default.svc.cluster.local", ports=[])),
     (SERVICES, service("outside", type="ExternalName", externalName="www.example.org.", ports=[])),
     (SERVICES, service("number", type="ExternalName", externalName="192.0.2.1", ports=[])),
+    (SERVICES, service("overlong", type="ExternalName", externalName="x" * 200, ports=[])),
     (SERVICES, service("many", clusterIP="None")),
     (ENDPOINT_SLICES, piece("many", *(at(f"10.244.1.{n}") for n in range(1, 100)))),
 )
-
-
-class Example(asyncio.DatagramProtocol):
-    """The name server upstream: an alias with its address, asked for over UDP; how often it was asked, and with which
-    numbers. It never answers for `silent`."""
-
-    def __init__(self) -> None:
-        self.asked = 0
-        self.numbers: set[int] = set()
-
-    def connection_made(self, transport: asyncio.DatagramTransport) -> None:  # type: ignore[override]
-        self.transport = transport
-
-    def datagram_received(self, data: bytes, addr: tuple[str, int]) -> None:
-        self.asked += 1
-        question = wire.parse_question(data)
-        self.numbers.add(question.id)
-        if question.name.endswith("silent"):
-            return
-        found = {
-            wire.A: [
-                wire.Record("www.example.org", wire.CNAME, 60, wire.pack_name("a.example.org")),
-                wire.Record("a.example.org", wire.A, 60, wire.pack_address("192.0.2.80")),
-            ]
-        }.get(question.type, [])
-        code = wire.NOERROR if question.name == "www.example.org" else wire.NXDOMAIN
-        authority = [wire.Record("example.org", wire.SOA, 60, wire.pack_soa("example.org", 1, 60))]
-        answers = found if code == wire.NOERROR else []
-        self.transport.sendto(wire.pack_answer(question, code, answers, () if answers else authority), addr)
-
-
-class Client:
-    """Asks like a resolver: over UDP, or over TCP."""
-
-    def __init__(self, port: int, upstream: Example) -> None:
-        self.port, self.upstream = port, upstream
-
-    async def ask(self, name: str, kind: int = wire.A, *, tcp: bool = False, edns: int = 0) -> Told:
-        extra = struct.pack("!BHHIH", 0, wire.OPT, edns, 0, 0) if edns else b""
-        header = struct.pack("!6H", 7, wire.RD, 1, 0, 0, 1 if edns else 0)
-        return Told(await self.send(header + wire.pack_name(name) + struct.pack("!HH", kind, wire.IN) + extra, tcp))
-
-    async def send(self, message: bytes, tcp: bool = False, origin: str = HOST) -> bytes:
-        async with asyncio.timeout(30):
-            if tcp:
-                reader, writer = await asyncio.open_connection(HOST, self.port)
-                writer.write(struct.pack("!H", len(message)) + message)
-                answer = await reader.readexactly(*struct.unpack("!H", await reader.readexactly(2)))
-                writer.close()
-                return answer
-            answered: asyncio.Future[bytes] = asyncio.get_running_loop().create_future()
-            transport, _ = await asyncio.get_running_loop().create_datagram_endpoint(
-                lambda: _Once(answered), local_addr=(origin, 0), remote_addr=(HOST, self.port)
-            )
-            transport.sendto(message)
-            try:
-                return await answered
-            finally:
-                transport.close()
-
-
-class _Once(asyncio.DatagramProtocol):
-    def __init__(self, answered: asyncio.Future[bytes]) -> None:
-        self._answered = answered
-
-    def datagram_received(self, data: bytes, addr: Any) -> None:
-        self._answered.set_result(data)
-
-
-class Told:
-    """An answer, in words: `name TYPE data`."""
-
-    def __init__(self, message: bytes) -> None:
-        self.size = len(message)
-        flags, _, self.count, self.authority, self.extra = struct.unpack_from("!5H", message, 2)
-        self.code, self.truncated = flags & 15, bool(flags & wire.TC)
-        self.records = wire.parse_answer(message).records
-        self.words = [_words(record) for record in self.records]
-
-
-def _words(record: wire.Record) -> str:
-    match record.type:
-        case wire.A | wire.AAAA:
-            return f"{record.name} {ipaddress.ip_address(record.data)}"
-        case wire.CNAME | wire.PTR | wire.NS:
-            return f"{record.name} {_name(record.data)}"
-        case wire.SRV:
-            _, weight, port = struct.unpack_from("!3H", record.data)
-            return f"{weight} {port} {_name(record.data[6:])}"
-        case _:
-            return record.data[1:].decode("latin")
-
-
-def _name(data: bytes) -> str:
-    labels: list[str] = []
-    while data[0]:
-        labels.append(data[1 : 1 + data[0]].decode())
-        data = data[1 + data[0] :]
-    return ".".join(labels)
 
 
 @asynccontextmanager
@@ -179,28 +81,12 @@ async def dns(directory: Path) -> AsyncGenerator[Client]:
         await server.system.create(
             SERVICES, service("kube-dns", clusterIP="10.96.0.10", ports=dns_ports), "kube-system"
         )
-        loop = asyncio.get_running_loop()
-        transport, upstream = await loop.create_datagram_endpoint(Example, local_addr=(HOST, 0))
-        resolv_conf = directory / "resolv.conf"
-        resolv_conf.write_text(f"nameserver {HOST}\n")
-        config = DnsConfig(
-            address=HOST,
-            port=0,
-            domain="cluster.local",
-            clients=("127.0.0.0/8",),
-            resolv_conf=resolv_conf,
-            upstream_port=transport.get_extra_info("sockname")[1],
-        )
-        started = DnsServer(config, server.system, RealWorld())
-        await started.start()
-        try:
-            yield Client(started.port, upstream)
-        finally:
-            await started.stop()
-            transport.close()
+        async with cluster_dns(server.system, directory) as client:
+            yield client
 
 
 S = "default.svc.cluster.local"
+REVERSE = ipaddress.ip_address("fd00::2").reverse_pointer
 CASES: tuple[tuple[str, int, int, list[str]], ...] = (
     (f"web.{S}", wire.A, 0, [f"web.{S} 10.96.0.20"]),
     (f"web.{S}", wire.AAAA, 0, []),
@@ -244,14 +130,22 @@ CASES: tuple[tuple[str, int, int, list[str]], ...] = (
     (f"web.{S}", wire.ANY, 0, []),
     (f"inside.{S}", wire.A, 0, [f"inside.{S} web.{S}", f"web.{S} 10.96.0.20"]),
     (f"inside.{S}", wire.CNAME, 0, [f"inside.{S} web.{S}"]),
-    (f"inside.{S}", wire.AAAA, 0, []),
-    (f"inside.{S}", wire.SRV, 0, []),
+    (f"inside.{S}", wire.AAAA, 0, [f"inside.{S} web.{S}"]),
+    (f"inside.{S}", wire.SRV, 0, [f"inside.{S} web.{S}", f"50 80 web.{S}", f"50 53 web.{S}"]),
     (f"x.inside.{S}", wire.A, wire.NXDOMAIN, []),
-    (f"nowhere.{S}", wire.A, 0, []),
-    (f"ring.{S}", wire.A, 0, []),
+    (f"nowhere.{S}", wire.A, 0, [f"nowhere.{S} gone.{S}"]),
+    (f"overlong.{S}", wire.A, wire.NXDOMAIN, []),
+    (f"web{wire.INNER_DOT}{S}", wire.A, wire.NXDOMAIN, []),
+    (f"w\xe9b.{S}", wire.A, wire.NXDOMAIN, []),
+    ("kube-public.svc.cluster.local", wire.A, 0, []),
+    ("10-244-0-9.none.pod.cluster.local", wire.A, wire.NXDOMAIN, []),
+    (REVERSE, wire.PTR, 0, [f"{REVERSE} fd00--2.db.{S}"]),
+    (REVERSE, wire.TXT, 0, []),
     (f"number.{S}", wire.A, wire.NXDOMAIN, []),
 )
 ELSEWHERE: tuple[tuple[str, int, int, list[str]], ...] = (
+    (f"ring.{S}", wire.A, wire.SERVFAIL, []),
+    ("forged", wire.A, wire.NXDOMAIN, []),
     ("9.9.9.9.in-addr.arpa", wire.PTR, wire.NXDOMAIN, []),
     (
         f"outside.{S}",
@@ -273,7 +167,8 @@ async def test_every_kind_of_question(tmp_path: Path) -> None:
                 if any(record.type == wire.CNAME for record in told.records):
                     assert told.words == words, "an alias comes before what it leads to"
                 assert sorted(told.words) == sorted(words), (name, kind, tcp)
-                assert bool(told.authority) == (not words), (name, "says for how long there is nothing")
+                found = any(record.type == kind for record in told.records)
+                assert bool(told.authority) != found, (name, "says for how long there is nothing")
 
 
 async def test_names_outside_the_cluster_are_asked_of_others(tmp_path: Path) -> None:
@@ -297,7 +192,7 @@ async def test_a_service_with_many_pods_resolves_everywhere(tmp_path: Path) -> N
 
 async def test_addresses_take_turns_and_answers_of_others_are_kept(tmp_path: Path) -> None:
     async with dns(tmp_path) as client:
-        assert {(await client.ask(f"db.{S}")).words[0] for _ in range(4)} == {
+        assert {(await client.ask(f"db.{S}")).words[0] for _ in range(30)} == {
             f"db.{S} 10.244.0.5",
             f"db.{S} 10.244.0.6",
         }
@@ -321,8 +216,7 @@ async def test_nobody_can_answer_in_the_name_of_others(tmp_path: Path) -> None:
 async def test_who_asks_for_what_never_comes_leaves_room_for_others(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("navarch.dns.server.PENDING_LIMIT", 20)
-    monkeypatch.setattr("navarch.dns.server.PENDING_EACH", 10)
+    monkeypatch.setattr("navarch.dns.listeners.PENDING_EACH", 10)
     async with dns(tmp_path) as client:
 
         def question(name: str) -> bytes:
@@ -330,7 +224,7 @@ async def test_who_asks_for_what_never_comes_leaves_room_for_others(
 
         waiting = [asyncio.ensure_future(client.send(question(f"{number}.silent"))) for number in range(30)]
         done, _ = await asyncio.wait(waiting, return_when=asyncio.FIRST_COMPLETED)
-        assert {Told(task.result()).code for task in done} == {wire.SERVFAIL}
+        assert {Told(task.result()).code for task in done} == {wire.REFUSED}
         assert Told(await client.send(question("www.example.org"), origin="127.0.0.2")).code == wire.NOERROR
         for task in waiting:
             task.cancel()
@@ -344,27 +238,44 @@ async def test_names_are_answered_in_the_case_that_they_were_asked_in(tmp_path: 
 
 
 async def test_a_changed_service_is_answered_anew(tmp_path: Path) -> None:
-    async with api_server() as server:
+    async with api_server() as server, cluster_dns(server.system, tmp_path) as client:
         await server.system.create(SERVICES, service("web", clusterIP="10.96.0.20"), "default")
-        config = DnsConfig(
-            address=HOST, port=0, domain="cluster.local", clients=("127.0.0.0/8",), resolv_conf=tmp_path / "none"
-        )
-        started = DnsServer(config, server.system, RealWorld())
-        await started.start()
-        client = Client(started.port, Example())
-        assert (await client.ask(f"web.{S}")).code == 0
+        await client.until(f"web.{S}", "10.96.0.20")
         await server.system.delete(SERVICES, "web", "default")
+        await client.until(f"web.{S}", wire.NXDOMAIN)
 
-        codes: list[int] = []
 
-        async def ask() -> None:
-            while wire.NXDOMAIN not in codes:
-                codes.append((await client.ask(f"web.{S}")).code)
+async def test_clients_of_both_families_are_answered_and_strangers_are_not(tmp_path: Path) -> None:
+    async with dns(tmp_path) as client:
+        question = wire.pack_question(7, f"web.{S}", wire.A)
+        with socket.socket(type=socket.SOCK_DGRAM) as stranger:
+            stranger.bind(("127.0.1.1", 0))
+            stranger.sendto(question, (HOST, client.port))
+            for origin, tcp in itertools.product((HOST, "::1"), (False, True)):
+                assert Told(await client.send(question, tcp, origin)).words == [f"web.{S} 10.96.0.20"]
+            with pytest.raises(BlockingIOError):
+                stranger.recv(512, socket.MSG_DONTWAIT)
 
-        asking = asyncio.create_task(ask())
-        await until("it is gone", asking.done)
-        assert (await client.ask("example.org")).code == wire.SERVFAIL, "there is nobody to ask"
-        await started.stop()
+
+async def test_a_long_answer_of_others_is_fetched_whole_and_cut_for_each_client(tmp_path: Path) -> None:
+    async with dns(tmp_path) as client:
+        short = await client.ask("many.example.org")
+        assert short.truncated and short.size <= 512
+        whole = await client.ask("MANY.example.org", tcp=True, edns=4096)
+        assert len(set(whole.words)) == 200 and not whole.truncated
+        assert (client.upstream.asked, client.upstream.asked_over_tcp) == (1, 1)
+
+
+async def test_a_flood_of_broken_questions_harms_nobody(tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:
+    rng = random.Random(0)
+    good = [wire.pack_question(7, name, kind) for name, kind, _, _ in CASES]
+    async with dns(tmp_path) as client:
+        with socket.socket(type=socket.SOCK_DGRAM) as flooder:
+            for _ in range(60):
+                for _ in range(50):
+                    flooder.sendto(mutated(rng, rng.choice(good), good)[:300], (HOST, client.port))
+                assert (await client.ask(f"web.{S}")).words == [f"web.{S} 10.96.0.20"]
+    assert not [record for record in caplog.records if record.exc_info]
 
 
 @pytest.mark.parametrize("junk", [b"", b"\0" * 11, b"\0" * 12, b"\0\7\1\0\0\1\0\0\0\0\0\0\x3fabc", b"\xff" * 40])
@@ -379,6 +290,9 @@ async def test_what_is_no_question_for_this_server(tmp_path: Path) -> None:
         assert (await client.send(update))[3] & 15 == wire.NOTIMP
         chaos = struct.pack("!6H", 7, 0, 1, 0, 0, 0) + wire.pack_name("version.bind") + struct.pack("!HH", wire.TXT, 3)
         assert (await client.send(chaos))[3] & 15 == wire.REFUSED
+        assert (await client.ask("cluster.local", wire.AXFR, tcp=True)).code == wire.REFUSED
+        next_edns = wire.pack_question(7, f"web.{S}", wire.A)[:-5] + bytes([1, 0, 0, 0, 0])
+        assert (await client.send(next_edns))[-6:-4] == bytes([wire.BADVERS >> 4, 0])
 
 
 def _asked(name: str, behind: bytes = b"") -> bytes:
@@ -403,7 +317,7 @@ async def test_long_questions_take_no_memory(tmp_path: Path) -> None:
 
 
 async def test_who_reads_no_answers_is_cut_off(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("navarch.dns.server.TCP_IDLE_SECONDS", 0.3)
+    monkeypatch.setattr("navarch.dns.listeners.TCP_IDLE_SECONDS", 0.3)
     async with dns(tmp_path) as client:
         end = socket.socket()
         end.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4096)  # full after a few answers, however slow the machine
