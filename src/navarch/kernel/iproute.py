@@ -19,10 +19,10 @@ def run(*words: str) -> None:
     _ip(words)
 
 
-def batch(commands: Iterable[str]) -> None:
-    """Runs many commands in one process. All are tried; raises IpError where any failed."""
+def batch(commands: Iterable[str], program: str = "ip") -> None:
+    """Runs many commands in one process of `ip` or `bridge`. All are tried; raises IpError where any failed."""
     if text := "".join(f"{command}\n" for command in commands):
-        _ip(("-force", "-batch", "-"), text)
+        _ip(("-force", "-batch", "-"), text, program)
 
 
 def show(*words: str) -> list[dict[str, Any]]:
@@ -30,8 +30,8 @@ def show(*words: str) -> list[dict[str, Any]]:
     return json.loads(_ip(("-json", *words)).strip() or "[]")
 
 
-def _ip(words: tuple[str, ...], text: str = "") -> str:
-    command = ["ip", *words]
+def _ip(words: tuple[str, ...], text: str = "", program: str = "ip") -> str:
+    command = [program, *words]
     try:
         done = subprocess.run(command, input=text, capture_output=True, text=True, timeout=TIMEOUT_SECONDS, check=False)
     except (FileNotFoundError, subprocess.TimeoutExpired) as error:

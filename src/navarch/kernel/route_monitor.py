@@ -1,0 +1,52 @@
+"""Notices changes to links, addresses and routes, as `ip monitor` does, so that their owner need not list them to know."""
+
+from __future__ import annotations
+
+import socket
+import struct
+from collections.abc import Container
+
+GROUPS = sum(1 << (group - 1) for group in (1, 3, 5, 7, 8, 9, 11, 19))
+"""RTNLGRP: links, neighbours, and of both families addresses, routes and rules."""
+NEW_LINK, DELETE_LINK, NEW_ADDRESS, DELETE_ADDRESS = 16, 17, 20, 21
+DELETE_ROUTE, DELETE_NEIGHBOUR, DELETE_RULE = 25, 29, 33
+SCOPE_LINK = 253
+HEADER_BYTES = 16
+MOST_MESSAGES = 1000
+
+
+class RouteMonitor:
+    """Listens in this thread's network namespace. Routes matter where they are of `protocol`."""
+
+    def __init__(self, protocol: int) -> None:
+        self._protocol = protocol
+        self._socket = socket.socket(socket.AF_NETLINK, socket.SOCK_RAW, socket.NETLINK_ROUTE)
+        self._socket.bind((0, GROUPS))
+        self._socket.setblocking(False)
+
+    def close(self) -> None:
+        self._socket.close()
+
+    def changed(self, links: Container[int], static_links: Container[int]) -> bool:
+        """Whether, since the last call, an address or one of `links` has changed, or something was deleted: a route, a rule,
+        or a neighbour on one of `static_links`. Links are given by their indexes."""
+        found = False
+        for _ in range(MOST_MESSAGES):
+            try:
+                found |= self._matters(self._socket.recv(64), links, static_links)
+            except BlockingIOError:
+                return found
+            except OSError:  # messages were lost
+                found = True
+        return True
+
+    def _matters(self, message: bytes, links: Container[int], static_links: Container[int]) -> bool:
+        (kind,), body = struct.unpack_from("=H", message, 4), message[HEADER_BYTES:]
+        (link,) = struct.unpack_from("=i", body, 4)
+        return (
+            (kind in (NEW_LINK, DELETE_LINK) and link in links)
+            or (kind in (NEW_ADDRESS, DELETE_ADDRESS) and body[3] != SCOPE_LINK)
+            or (kind == DELETE_ROUTE and body[5] == self._protocol)
+            or (kind == DELETE_NEIGHBOUR and link in static_links)
+            or kind == DELETE_RULE
+        )
