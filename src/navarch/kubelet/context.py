@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Collection, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
@@ -128,6 +128,9 @@ class KubeletConfig:
     """The image of every pod's sandbox; "": the runtime gets it, and keeps it, by itself."""
     load_sandbox_image: Callable[[], None] = lambda: None
     """Loads that image into the runtime; blocks, and raises RuntimeError or OSError."""
+    secure_sandbox: Callable[[Obj, Sequence[str], str], Awaitable[None]] | None = None
+    """Given a pod, its addresses and the path of its network namespace, waits until its network policies hold. No
+    container starts before. Raises OSError."""
     credential_providers: Sequence[Provider] = ()
     """Programs that know the credentials of registries."""
     pod_cidr_known: Callable[[str], None] = lambda cidr: None

@@ -72,6 +72,7 @@ class Starter:
 
     def __init__(self, context: Context) -> None:
         self._context = context
+        self._secured_sandbox = ""
 
     def sandbox_config(self, pod: Obj, attempt: int) -> Tree:
         context = self._context
@@ -149,6 +150,7 @@ class Starter:
         context = self._context
         spec, uid = item.spec, pod["metadata"]["uid"]
         regarding = container_ref(pod, spec)
+        await self._secure(pod, sandbox, ips)
         secrets = context.sources.pull_secrets(pod)
         try:
             image = await context.images.ensure(spec, regarding, uid, secrets, slot.give_back)
@@ -183,6 +185,18 @@ class Starter:
         if handler := (spec.get("lifecycle") or {}).get("postStart"):
             slot.give_back()
             await self._post_start(handler, pod, spec, id, next(iter(ips), ""))
+
+    async def _secure(self, pod: Obj, sandbox: str, ips: Sequence[str]) -> None:
+        secure = self._context.config.secure_sandbox
+        if secure is None or sandbox == self._secured_sandbox or pod["spec"].get("hostNetwork"):
+            return
+        try:
+            await secure(pod, ips, await self._context.cri.sandbox_network(sandbox))
+        except (CriError, OSError) as error:
+            message = f"network policies are not in force for the pod: {error}"
+            self._context.emit(pod, "Warning", "NetworkNotReady", message)
+            raise StartError("ContainerCreating", message, 2.0) from None
+        self._secured_sandbox = sandbox
 
     def _link_log(self, pod: Obj, container: str, attempt: int, id: str) -> None:
         config, meta = self._context.config, pod["metadata"]

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import ctypes
 import errno
 import os
 import resource
@@ -14,13 +13,13 @@ from typing import Any
 
 from navarch.http import spdy, websocket
 from navarch.http.messages import Request, Response, Tunnel
+from navarch.kernel import netns
 from navarch.kubelet.streams.channels import ByteStream, Channels, copy
 
 PROTOCOL = "portforward.k8s.io"
 TUNNELLED = f"{spdy.PROTOCOL}+{PROTOCOL}"
 CHANNELS = ("v4.channel.k8s.io", "v4.base64.channel.k8s.io")
 VERSION = "X-Stream-Protocol-Version"
-CLONE_NEWNET = 0x40000000
 MOST_CONNECTIONS = 2000
 """Connections to pods that one client may have at once, those included that it has left and the pod has not."""
 MOST_UNPAIRED = 100
@@ -194,25 +193,13 @@ async def connect(namespace: str, port: int) -> PodPort:
 
 def _socket_within(namespace: str, family: int) -> socket.socket:
     """A socket belongs to the namespace that its thread was in when it was made."""
-    libc = ctypes.CDLL(None, use_errno=True)
-    home, there = os.open("/proc/thread-self/ns/net", os.O_RDONLY), -1
-    try:
-        there = os.open(namespace, os.O_RDONLY)
-        if libc.setns(there, CLONE_NEWNET):
-            raise OSError(ctypes.get_errno(), "setns")
-        try:
-            made = socket.socket(family, socket.SOCK_STREAM)
-        finally:
-            libc.setns(home, CLONE_NEWNET)
-        made.setblocking(False)
-        if made.fileno() > resource.getrlimit(resource.RLIMIT_NOFILE)[0] // 2:
-            made.close()  # the other half is for the node's own work
-            raise OSError(errno.EMFILE, os.strerror(errno.EMFILE))
-        return made
-    finally:
-        os.close(home)
-        if there >= 0:
-            os.close(there)
+    with netns.entered(namespace):
+        made = socket.socket(family, socket.SOCK_STREAM)
+    made.setblocking(False)
+    if made.fileno() > resource.getrlimit(resource.RLIMIT_NOFILE)[0] // 2:
+        made.close()  # the other half is for the node's own work
+        raise OSError(errno.EMFILE, os.strerror(errno.EMFILE))
+    return made
 
 
 def _is_port(text: str) -> bool:
