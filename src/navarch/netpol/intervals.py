@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections import Counter, defaultdict
+from collections import defaultdict
 from collections.abc import Callable, Collection, Hashable, Iterable
 from itertools import pairwise
 from typing import TypeAlias, TypeVar
@@ -21,13 +21,13 @@ def partition(
         if first <= whole[1] and last >= whole[0]:
             edges[max(first, whole[0])].append((item, 1))
             edges[min(last, whole[1]) + 1].append((item, -1))
-    covering = Counter[T]()
+    covering = defaultdict[T, int](int)
     parts: list[tuple[Interval, V]] = []
     for edge, following in pairwise(sorted(edges)):
         for item, step in edges[edge]:
             covering[item] += step
             if not covering[item]:
-                covering.pop(item)
+                del covering[item]
         value = value_of(covering)
         start = parts.pop()[0][0] if parts and parts[-1][1] == value else edge
         parts.append(((start, following - 1), value))

@@ -6,6 +6,7 @@ Addresses are numbers on one line: first those of IPv4, then those of IPv6.
 from __future__ import annotations
 
 import socket
+from bisect import bisect_left, bisect_right
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from functools import cached_property
@@ -56,7 +57,7 @@ class Node(NamedTuple):
     labels: Mapping[str, str]
     addresses: tuple[int, ...]
     pod_ranges: tuple[Interval, ...]
-    """What it may give to pods. The first two addresses of a range and the last are the node's own."""
+    """What it gives to pods, but for two addresses at each end of a range, where the node and the API server are."""
 
 
 def pod_of(obj: Obj) -> Pod:
@@ -80,7 +81,7 @@ def node_of(obj: Obj) -> Node:
     return Node(
         objects.labels_of(obj),
         numbers_of(each.get("address", "") for each in obj.get("status", {}).get("addresses") or ()),
-        tuple((first + 2, last - 1) for first, last in ranges if last - first > 2),
+        tuple((first + 2, last - 2) for first, last in ranges if last - first > 3),
     )
 
 
@@ -107,6 +108,7 @@ class Inventory:
     ) -> None:
         ordered = *sorted(pods, key=lambda pod: pod.claim), *certain
         self.pods = {address: pod for pod in ordered for address in pod.addresses}
+        self._ordered = sorted(self.pods)
         self._nodes = list(nodes)
         labels = {each["metadata"]["name"]: objects.labels_of(each) for each in namespaces}
         names = {pod.namespace for pod in ordered}
@@ -129,6 +131,10 @@ class Inventory:
                 and pods.namespaces.matches(self._namespaces[pod.namespace])
             ]
         return self._selected[key]
+
+    def within(self, interval: Interval) -> Sequence[int]:
+        """Returns the addresses in an interval that pods have."""
+        return self._ordered[bisect_left(self._ordered, interval[0]) : bisect_right(self._ordered, interval[1])]
 
     def peers_of(self, rule: Rule) -> list[Interval]:
         """Returns the addresses that a rule is about. One that denies pods also denies those that are not known yet."""
