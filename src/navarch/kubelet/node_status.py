@@ -115,9 +115,9 @@ def changed(old: Obj, new: Obj) -> bool:
 
 def _without_heartbeats(tree: Obj) -> Obj:
     kept = {k: v for k, v in tree.items() if k not in ("conditions", "images", "config")}
-    kept["conditions"] = [
-        {k: v for k, v in c.items() if k != "lastHeartbeatTime"} for c in tree.get("conditions") or []
-    ]
+    kept["conditions"] = {
+        c["type"]: {k: v for k, v in c.items() if k != "lastHeartbeatTime"} for c in tree.get("conditions") or []
+    }
     kept["images"] = sorted(str(sorted(i.get("names") or [])) for i in tree.get("images") or [])
     return {name: value for name, value in kept.items() if value}
 

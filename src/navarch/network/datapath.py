@@ -54,9 +54,10 @@ class Datapath:
         links.ensure_tunnel(config, me, paths, self.links)
         _set_rules(config, routes.rules(config, me, paths))
         sources, refused = links.sources(config, self.links), ""
-        wanted = [route for path in paths for route in routes.to_peer(config, me, path, sources)]
+        wanted = [*routes.guard(config, service_cidrs, sources), *routes.to_own_pods(config, me, sources)]
+        wanted += [route for path in paths for route in routes.to_peer(config, me, path, sources)]
         try:
-            _set_routes(config, [*routes.guard(config, service_cidrs, sources), *wanted])
+            _set_routes(config, wanted)
         except iproute.IpError as error:
             refused = str(error)
         # The file comes last: with it the runtime reports a network, and the node becomes Ready.

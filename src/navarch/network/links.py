@@ -11,6 +11,7 @@ from navarch.kernel import iproute, sysctl
 from navarch.network import cni, vxlan, wireguard
 from navarch.network.config import Address, Interface, NetworkConfig
 from navarch.network.peers import LEAST_MTU, MOST_LINKS, MOST_MTU, Attachment, Peer
+from navarch.network.routes import PREFIX_METRIC
 from navarch.network.topology import Path
 
 ETHERNET_MTU = 1500
@@ -136,5 +137,7 @@ def _address(name: str, link: Link, me: Peer, wanted: Sequence[Interface]) -> No
     commands += [f"address delete {each} dev {name}" for each in link.addresses if each not in wanted]
     for each in wanted:
         if each not in link.addresses:
-            commands.append(f"address replace {each} dev {name}{' nodad' if each.version == 6 else ''}")
+            commands.append(
+                f"address replace {each} dev {name} metric {PREFIX_METRIC}{' nodad' if each.version == 6 else ''}"
+            )
     iproute.batch(commands)

@@ -18,6 +18,8 @@ from navarch.network.topology import Path
 PROTOCOL = 110
 """Tells our routes from others'. The metric, to which the cluster's index is added, tells whose they are."""
 METRIC, GUARD_METRIC = 4096, 8192
+PREFIX_METRIC = 6144
+"""Of the route that the kernel makes for the bridge's address: behind ours, and before the guard."""
 MAIN = 254
 
 
@@ -62,6 +64,13 @@ def guard(config: NetworkConfig, service_cidrs: Iterable[str], sources: Sequence
     for each in virtual:
         link = "lo" if each.version == 4 else config.bridge
         yield Route(each, METRIC + config.index, way=f"dev {link}{_source(sources, each.version)}")
+
+
+def to_own_pods(config: NetworkConfig, me: Peer, sources: Sequence[Address]) -> Iterator[Route]:
+    """Yields routes by which the node's own pods see its InternalIP too. With the kernel's route, a UDP server that listens
+    on all addresses would answer from the bridge's."""
+    for each in me.ranges:
+        yield Route(each, METRIC + config.index, way=f"dev {config.bridge}{_source(sources, each.version)}")
 
 
 def to_peer(config: NetworkConfig, me: Peer, path: Path, sources: Sequence[Address]) -> Iterator[Route]:
