@@ -51,14 +51,12 @@ def test_services_are_reached(network: Network, tmp_path: Path) -> None:
         processes.kubectl("apply", "-f", "-", input=json.dumps(service) + "\n---\n" + json.dumps(piece))
         processes.start(
             "proxy", "--kubeconfig", str(processes.identity("system:kube-proxy")), "--node-ip", NODE_ADDRESS,
-            "--cluster-cidr", "10.151.0.0/16", "--service-cidr", "10.150.0.0/16", "--table", TABLE,
+            "--cluster-cidr", "10.151.0.0/16", "--table", TABLE,
             "--healthz-port", "0", "--metrics-port", str(METRICS),
         )  # fmt: skip
-        assert wait_for("the service answers", lambda: fetch(f"http://{ADDRESS}/"), 40) == "hello"
         assert wait_for("its mode", lambda: fetch(f"http://127.0.0.1:{METRICS}/proxyMode")) == "nftables"
+        assert fetch(f"http://{ADDRESS}/") == "hello"
     finally:
         processes.stop()
         server.shutdown()
         run("nft", "delete", "table", "ip", TABLE, check=False)
-        for words in (("unreachable", "10.151.0.0/16"), ("10.150.0.0/16",)):
-            run("ip", "route", "del", *words, check=False)

@@ -24,8 +24,8 @@ from navarch.kubelet.credential_providers import BadConfiguration
 from navarch.kubelet.cri import wait_until_ready
 from navarch.machinery.clock import RealWorld, World
 from navarch.machinery.errors import StatusError
+from navarch.proxy import routes
 from navarch.proxy.proxy import Proxy, ProxyConfig
-from navarch.proxy.rules import Settings
 
 log = logging.getLogger(__name__)
 
@@ -92,14 +92,16 @@ class LoadedImages:
 
 
 def proxy_config(config: ClusterConfig, node_ip: str) -> ProxyConfig:
-    settings = Settings(config.table, config.pod_cidr, config.service_cidr, config.bridge)
     return ProxyConfig(
         node_name=hostname.node_name(),
-        node_ip=node_ip,
-        settings=settings,
+        node_ips=(node_ip,),
+        pod_cidrs=(config.pod_cidr,),
+        service_cidrs=(config.service_cidr,),
+        table=config.table,
+        bridge=config.bridge,
         health_port=config.proxy_health_port,
         metrics_port=config.proxy_metrics_port,
-        metrics_address="0.0.0.0",  # monitoring runs in pods
+        metrics_address="",  # monitoring runs in pods
     )
 
 
@@ -136,14 +138,15 @@ class Node:
         authority = identities.ca_cert.read_bytes()
         own, shown = serving(config), identities.node.cert
         self.agent = build(settings, config.containerd_socket, self._client, world, own, authority, shown)
-        self.proxy = Proxy(proxy_config(config, self._node_ip), self._proxy_client, world, self._client)
         self._informers = InformerFactory(self._admin, world)
+        self.proxy = Proxy(proxy_config(config, self._node_ip), self._proxy_client, self._informers, world)
         self.dns = DnsServer(dns_config(config, self._node_ip), self._admin, self._informers, world)
         self._addons = Addons(config, self._node_ip, self._admin, world)
         self.volumes = storage.LocalVolumes(hostname.node_name(), config.volumes, self._volumes_client, world)
         self._tidying: asyncio.Task[None] | None = None
 
     async def start(self) -> None:
+        routes.guard(self._config.pod_cidr, self._config.service_cidr, self._node_ip, self._config.table)
         await asyncio.to_thread(firewall.let_pods_through, self._config)
         await asyncio.gather(self._start_runtime(), self._wait_for_api())
         self._tidying = asyncio.get_running_loop().create_task(self._tidy())

@@ -11,6 +11,7 @@ take it away. Asking for it takes microseconds at any size of the table, and cha
 from __future__ import annotations
 
 import logging
+import socket
 from collections.abc import Callable
 
 from navarch.kernel import nfnetlink
@@ -30,30 +31,41 @@ class Canary:
     def __init__(self, table: str, world: World, on_lost: Callable[[], None]) -> None:
         self._table, self._world, self._on_lost = table, world, on_lost
         self._timer: Timer | None = None
+        self._channel: socket.socket | None = None
+        """Stays open, since closing waits for the kernel to tidy up after anybody's latest transaction."""
         self.commands = f"\nadd chain {table} {CHAIN}\nflush chain {table} {CHAIN}\nadd rule {table} {CHAIN} return\n"
         """The end of every transaction that writes the whole table."""
 
     def start(self) -> None:
         self.stop()
-        self._timer = self._world.call_later(PERIOD_SECONDS, self._check)
+        self._channel = nfnetlink.connect()
+        self._schedule(self._channel)
 
     def stop(self) -> None:
         if self._timer:
             self._timer.cancel()
+        if self._channel:
+            self._channel.close()
 
     def is_alive(self) -> bool:
-        """Asks the kernel, in this thread's network namespace. Raises OSError."""
+        """Asks the kernel now, in this thread's network namespace. Raises OSError."""
+        with nfnetlink.connect() as channel:
+            return self._is_there(channel)
+
+    def _is_there(self, channel: socket.socket) -> bool:
         family, name = self._table.split()
         where = nfnetlink.string(RULE_TABLE, name) + nfnetlink.string(RULE_CHAIN, CHAIN)
         request = nfnetlink.message(GET_RULE, nfnetlink.DUMP, nfnetlink.FAMILIES[family], where)
-        with nfnetlink.connect() as channel:
-            # A dump may miss the rule while the owner's own transaction replaces the table.
-            return any(nfnetlink.ask(channel, request) for _ in range(2))
+        # A dump may miss the rule while the owner's own transaction replaces the table.
+        return any(nfnetlink.ask(channel, request) for _ in range(2))
 
-    def _check(self) -> None:
-        self.start()
+    def _schedule(self, channel: socket.socket) -> None:
+        self._timer = self._world.call_later(PERIOD_SECONDS, lambda: self._check(channel))
+
+    def _check(self, channel: socket.socket) -> None:
+        self._schedule(channel)
         try:
-            if self.is_alive():
+            if self._is_there(channel):
                 return
         except OSError as error:
             log.warning("the nftables table %s cannot be looked at: %s", self._table, error)

@@ -21,6 +21,7 @@ from navarch.machinery.clock import World, parse_time
 from navarch.machinery.metrics import Counter, Histogram, Metrics, add_process
 from navarch.machinery.trees import get
 from navarch.machinery.types import Key, Obj
+from navarch.proxy.services import is_ours
 
 log = logging.getLogger(__name__)
 
@@ -44,9 +45,15 @@ def health_check(service: Obj, slices: Iterable[Obj], node: str) -> HealthCheck 
     """None: nobody asks for this Service."""
     spec = service["spec"]
     port = spec.get("healthCheckNodePort")
-    if not port or spec.get("type") != "LoadBalancer" or spec.get("externalTrafficPolicy") != "Local":
+    if (
+        not port
+        or spec.get("type") != "LoadBalancer"
+        or spec.get("externalTrafficPolicy") != "Local"
+        or not is_ours(service)
+    ):
         return None
-    found = (endpoint for piece in slices if piece.get("addressType") == "IPv4" for endpoint in endpoints(piece))
+    family = (spec.get("ipFamilies") or ["IPv4"])[0]  # a pod with two addresses counts once
+    found = (endpoint for piece in slices if piece.get("addressType") == family for endpoint in endpoints(piece))
     return HealthCheck(port, len({e.address for e in found if e.ready and e.node == node}))
 
 
@@ -106,34 +113,43 @@ def eligible(node: Obj | None) -> bool:
 
 
 class HealthServers:
-    """The listening side. Ports that cannot be had are logged and tried again at the next change."""
+    """The listening side, on `addresses`."""
 
-    def __init__(self, health: Health, node: Callable[[], Obj | None]) -> None:
-        self._health, self._node = health, node
+    def __init__(self, health: Health, node: Callable[[], Obj | None], addresses: list[str]) -> None:
+        self._health, self._node, self._addresses = health, node, addresses
         self._own: list[Server] = []
         self._services: dict[Key, tuple[int, Server]] = {}
         self._checks: Mapping[Key, HealthCheck] = {}
 
     async def start(self, health_port: int, metrics_port: int, metrics_address: str = "127.0.0.1") -> None:
-        """The proxy's own two; a port of 0 is left out."""
+        """Opens the proxy's own two ports, except one that is 0 or taken."""
         for handler, host, port in (
-            (self._healthz, "0.0.0.0", health_port),
-            (self._status, metrics_address, metrics_port),
+            (self._healthz, self._addresses, health_port),
+            (self._status, metrics_address or self._addresses, metrics_port),
         ):
-            if port and (server := await _listen(handler, host, port)):
-                self._own.append(server)
+            try:
+                if port:
+                    self._own.append(await serve(handler, host, port, limits=LIMITS))
+            except OSError as error:
+                log.warning("health is not told on port %d: %s", port, error)
 
-    async def sync(self, checks: Mapping[Key, HealthCheck]) -> None:
+    async def sync(self, checks: Mapping[Key, HealthCheck]) -> dict[Key, str]:
+        """Serves these checks and no others. Returns why ports could not be had, which the next call tries again."""
         self._checks = checks
         for key, (port, server) in list(self._services.items()):
             if key not in checks or checks[key].port != port:
                 del self._services[key]
                 await server.close(0)
-        for key, check in checks.items():
-            if key not in self._services:
-                server = await _listen(lambda request, key=key: self._service(key), "0.0.0.0", check.port)
-                if server:
-                    self._services[key] = (check.port, server)
+        failed: dict[Key, str] = {}
+        for key in checks.keys() - self._services.keys():
+            port = checks[key].port
+            try:
+                server = await serve(lambda request, key=key: self._service(key), self._addresses, port, limits=LIMITS)
+            except OSError as error:
+                failed[key] = f"spec.healthCheckNodePort {port} cannot be opened; free it on this node: {error}"
+            else:
+                self._services[key] = (port, server)
+        return failed
 
     async def stop(self) -> None:
         for server in [*self._own, *(server for _, server in self._services.values())]:
@@ -161,14 +177,6 @@ class HealthServers:
                 return Response(body=self._health.metrics.text().encode(), content_type="text/plain; version=0.0.4")
             case _:
                 return _not_found()
-
-
-async def _listen(handler: Callable[[Request], Response], host: str, port: int) -> Server | None:
-    try:
-        return await serve(handler, host, port, limits=LIMITS)
-    except OSError as error:
-        log.warning("health is not told on port %d: %s", port, error)
-        return None
 
 
 def _text(body: str) -> Response:

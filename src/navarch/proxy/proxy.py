@@ -1,259 +1,277 @@
-"""The proxy's edge: watches Services, EndpointSlices and the node's pods, and keeps nftables as `rules` says."""
+"""The service proxy: watches Services, EndpointSlices and the node's pods, and keeps a table of each family as they say."""
 
 from __future__ import annotations
 
 import asyncio
 import logging
 import time
+from collections import deque
+from collections.abc import Callable, Sequence
+from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
+from typing import NamedTuple, TypeVar
 
 from navarch.api.well_known import ZONE
 from navarch.client import resources
-from navarch.client.backends import Backends
+from navarch.client.backends import Backends, service_of
 from navarch.client.counted import RequestCounts, counted
-from navarch.client.informer import Informer, InformerFactory
+from navarch.client.informer import InformerFactory
 from navarch.client.interface import Client
 from navarch.controlloop.event_recorder import Recorder
-from navarch.kernel import nft
-from navarch.machinery.clock import Timer, World
+from navarch.kernel.canary import Canary
+from navarch.machinery.clock import World
+from navarch.machinery.names import parse_cidr
+from navarch.machinery.trees import get
 from navarch.machinery.types import Key, Obj, key_of
-from navarch.proxy import conntrack, port_claims, routes, rules
+from navarch.proxy import conntrack, sysctls
 from navarch.proxy.health import Health, HealthCheck, HealthServers, health_check
-from navarch.proxy.services import (
-    Frontend,
-    NodeLocation,
-    Port,
-    host_ports,
-    is_ours,
-    service_ports,
-)
+from navarch.proxy.rules import Settings
+from navarch.proxy.ruleset import Owner
+from navarch.proxy.services import Family, Frontend, NodeView, family_of, host_ports, service_ports
+from navarch.proxy.table import Table
 
 log = logging.getLogger(__name__)
+T = TypeVar("T")
 
 TRIGGER = "endpoints.kubernetes.io/last-change-trigger-time"
-GATHER_SECONDS = 0.01
-"""Changes within this time of the first become one transaction."""
-RETRY_SECONDS = 5.0
-NEIGHBOUR_SECONDS = 10.0
-"""Until ports that another cluster on this machine has are looked at again."""
+MAX_TRIGGERS = 10_000
+RETRY_SECONDS = 1.0
+CHECK_SECONDS = 10.0
+"""How often ports that somebody else has are tried again, and the table of flows is looked at."""
+FORGET_SECONDS = 0.2
+"""The least time between two searches for stale flows, for each of which the kernel goes through all flows."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ProxyConfig:
     node_name: str
-    node_ip: str
-    settings: rules.Settings
+    node_ips: tuple[str, ...]
+    pod_cidrs: tuple[str, ...]
+    """The cluster's. The proxy serves their families."""
+    service_cidrs: tuple[str, ...] = ()
+    """Refused where they lead nowhere, as the ranges of ServiceCIDR objects are."""
+    load_balancer_cidrs: tuple[str, ...] = ()
+    """Ranges that only load balancers have, refused likewise."""
+    table: str
+    bridge: str
+    host_ports: bool = True
+    """Whether the proxy leads host ports to pods. With kube-proxy the pod network does."""
     health_port: int = 0
     """Where /healthz is told to load balancers; 0: nowhere."""
     metrics_port: int = 0
     metrics_address: str = "127.0.0.1"
+    """Empty: all of the node's."""
+
+
+class Observed(NamedTuple):
+    """A Service or a pod that has changed, as the caches have it."""
+
+    owner: Owner
+    obj: Obj | None
+    slices: Sequence[Obj]
 
 
 class Proxy:
-    """`start()` returns once the first complete rules are in the kernel.
+    """`start()` returns once the first complete rules are in the kernel."""
 
-    `pods` is asked for the node's pods and their host ports: the proxy's own identity may not read pods. Without it host
-    ports are somebody else's: the pod network's, as with upstream's kube-proxy."""
-
-    def __init__(self, config: ProxyConfig, client: Client, world: World, pods: Client | None = None) -> None:
-        self._config = config
-        self._settings = config.settings
-        self._world = world
+    def __init__(self, config: ProxyConfig, client: Client, informers: InformerFactory, world: World) -> None:
+        self._config, self._informers, self._world = config, informers, world
         self.health = Health(world)
         client = counted(client, RequestCounts(self.health.metrics, getattr(client, "address", "")))
-        self._informers = InformerFactory(client, world)
-        self._backends = Backends(self._informers)
-        selector = f"spec.nodeName={config.node_name}"
-        self._pods = Informer(pods, resources.PODS, world, field_selector=selector) if pods else None
-        self._nodes = Informer(client, resources.NODES, world, field_selector=f"metadata.name={config.node_name}")
-        self._place = NodeLocation(config.node_name)
-        self._ports: dict[Key, list[Port]] = {}
-        self._checks: dict[Key, HealthCheck] = {}
-        self._host_ports: list[Port] = []
-        self._dirty: set[Key] = set()
-        self._triggers: list[str] = []
-        """When what led to the changes that are not in the kernel yet happened."""
-        self._applied = rules.Ruleset()
-        self._node_ports: set[Frontend] = set()
-        """Those that were wanted when other clusters' were last looked at."""
-        self._lost: set[tuple[Key, Frontend]] = set()
-        """Services' node ports that other clusters have."""
         self._recorder = Recorder(client, world, "kube-proxy", config.node_name)
-        self._serving: conntrack.Serving = {}
-        """The UDP fronts as they were when flows were last looked at."""
-        self._loopback = False
-        """Whether host ports answer on the loopback address: the bridge comes with the first pod."""
-        self._timer: Timer | None = None
-        self._looking: Timer | None = None
-        self._applying = False
-        self._again = False
-        self._servers = HealthServers(self.health, lambda: next(iter(self._nodes.list()), None))
-        self.transactions = 0
-        """How many were applied: a measure of churn."""
+        self._backends = Backends(informers)
+        self._nodes, self._service_cidrs = informers[resources.NODES], informers[resources.SERVICE_CIDRS]
+        self._owners = {"Service": self._backends.services}
+        if config.host_ports:
+            self._owners["Pod"] = informers.informer(resources.PODS, field_selector=f"spec.nodeName={config.node_name}")
+        self._node = NodeView(config.node_name, config.node_ips)
+        self._families = [family_of(cidr) for cidr in config.pod_cidrs]
+        self._tables: list[Table] = []
+        self._canaries: list[Canary] = []
+        self._thread = ThreadPoolExecutor(1, "proxy")
+        """The only one that changes the tables."""
+        self._dirty: set[Owner] = set()
+        self._stale: dict[Table, set[Frontend]] = {}
+        self._changed, self._has_stale = asyncio.Event(), asyncio.Event()
+        self._triggers: deque[str] = deque(maxlen=MAX_TRIGGERS)
+        """When what led to the changes that are not in the kernel yet happened."""
+        self._has_host_ports = False
+        self._checks: dict[Key, HealthCheck] = {}
+        addresses = [family.unspecified for family in self._families]
+        self._servers = HealthServers(self.health, lambda: self._nodes.get("", config.node_name), addresses)
+        self._tasks: list[asyncio.Task[None]] = []
 
     async def start(self) -> None:
-        config, settings = self._config, self._config.settings
-        routes.guard(settings.pod_cidr, settings.service_cidr, config.node_ip)
-        routes.forwarding()
-        settings = self._settings = settings._replace(bridge_netfilter=routes.bridge_netfilter())
-        if not settings.bridge_netfilter:
-            log.warning("no br_netfilter in this kernel: replies between pods of one node are masqueraded")
+        config = self._config
         self._informers.start()
-        single = [informer for informer in (self._pods, self._nodes) if informer is not None]
-        for informer in single:
-            informer.start()
-        await asyncio.gather(self._informers.wait_synced(), *(asyncio.shield(i.synced) for i in single))
-        self._applying = True  # changes that come meanwhile wait: they are told from what is set now
+        watched = [*self._owners.values(), self._backends.slices, self._nodes, self._service_cidrs]
+        await asyncio.gather(*(asyncio.shield(informer.synced) for informer in watched))
+        for cidr in config.pod_cidrs:
+            self._add_table(cidr)
         self._nodes.add_handler(self._node_changed)
+        self._service_cidrs.add_handler(lambda old, new: self._wake())
+        self._backends.on_change(self._service_changed)
         self._backends.slices.add_handler(self._slice_changed)
-        self._backends.on_change(self._mark)
-        if self._pods is not None:
-            self._pods.add_handler(self._pod_changed)
-            self._host_ports = host_ports(self._pods.list())
-        target, serving = await self._target()
-        text = rules.base(settings) + rules.change(settings, rules.Ruleset(), target)
-        await asyncio.to_thread(nft.apply, text)
-        routes.timeouts()  # the rules have made the kernel follow connections
-        self._applied = target
+        self._triggers.clear()
+        if config.host_ports:
+            self._owners["Pod"].add_handler(self._pod_changed)
+        await self._sync()
+        sysctls.tune_conntrack()  # the rules have made the kernel follow connections
         await self._servers.start(config.health_port, config.metrics_port, config.metrics_address)
-        await self._follow_up(serving)
-        self._applying = False
-        if self._again:
-            self._again = False
-            self._schedule()
+        for canary in self._canaries:
+            canary.start()
+        self._tasks = [asyncio.create_task(run()) for run in (self._follow, self._forget_flows, self._check)]
+        self._tell_node("Normal", "Starting", "The service proxy has started")
 
     async def stop(self) -> None:
-        """Stops following changes; the rules stay, so that services go on while the node agent restarts."""
-        for timer in (self._timer, self._looking):
-            if timer:
-                timer.cancel()
+        """Stops following changes. The rules stay, so that Services go on while the node's process restarts."""
+        for canary in self._canaries:
+            canary.stop()
+        for task in self._tasks:
+            task.cancel()
+        await asyncio.gather(*self._tasks, return_exceptions=True)
+        await asyncio.to_thread(self._thread.shutdown)
+        for table in self._tables:
+            table.close()
         await self._servers.stop()
         await self._recorder.stop()
-        await asyncio.gather(self._informers.stop(), self._nodes.stop())
-        if self._pods is not None:
-            await self._pods.stop()
+
+    def set_silent_nodes(self, names: frozenset[str]) -> None:
+        """Leads traffic away from the nodes that do not answer, and back to those that do again."""
+        changed, self._node = names ^ self._node.silent, self._node._replace(silent=names)
+        for piece in self._backends.slices.list() if changed else ():
+            if any(e.get("nodeName") in changed for e in piece.get("endpoints") or ()) and (key := service_of(piece)):
+                self._service_changed(key)
+
+    def _add_table(self, pod_cidr: str) -> None:
+        def lost() -> None:
+            self._thread.submit(lambda: canary.is_alive() or table.close())  # a repair may have been under way
+            self._wake()
+
+        config, family = self._config, family_of(pod_cidr)
+        settings = Settings(config.table, family, pod_cidr, config.bridge, sysctls.bridge_netfilter(family))
+        if not settings.bridge_netfilter:
+            log.warning("no br_netfilter in this kernel: pods of one node reach each other's Services masqueraded")
+        canary = Canary(settings.table, self._world, lost)
+        table = Table(settings, canary.commands)
+        self._canaries.append(canary)
+        self._tables.append(table)
+
+    # -- what has changed
+
+    def _wake(self) -> None:
+        self.health.queued()
+        self._changed.set()
+
+    def _service_changed(self, key: Key) -> None:
+        self._dirty.add(Owner("Service", key))
+        self._wake()
 
     def _slice_changed(self, old: Obj | None, new: Obj | None) -> None:
-        before, trigger = (
-            ((p or {}).get("metadata", {}).get("annotations") or {}).get(TRIGGER, "") for p in (old, new)
-        )
+        before, trigger = (get(piece or {}, "metadata", "annotations", TRIGGER) for piece in (old, new))
         if trigger and trigger != before:
             self._triggers.append(trigger)
 
     def _node_changed(self, old: Obj | None, new: Obj | None) -> None:
-        """The node's zone decides which endpoints are near."""
-        labels = ((new or {}).get("metadata") or {}).get("labels") or {}
-        place = NodeLocation(self._config.node_name, labels.get(ZONE, ""))
-        if place != self._place:
-            self._place = place
-            self._dirty.update(key_of(service) for service in self._backends.services.list())
-            self._schedule()
+        """Follows the node's zone, which decides what endpoints are near."""
+        zone = get(self._nodes.get("", self._node.name) or {}, "metadata", "labels", ZONE, default="")
+        if zone != self._node.zone:
+            self._node = self._node._replace(zone=zone)
+            for service in self._backends.services.list():
+                self._service_changed(key_of(service))
 
     def _pod_changed(self, old: Obj | None, new: Obj | None) -> None:
-        before, after = (host_ports([pod]) if pod else [] for pod in (old, new))
-        if before != after and self._pods is not None:
-            self._host_ports = host_ports(self._pods.list())
-            self._schedule()
+        for pod in (old, new):
+            if pod and any(host_ports(pod, family) for family in self._families):
+                self._dirty.add(Owner("Pod", key_of(pod)))
+                self._wake()
 
-    def _mark(self, key: Key) -> None:
-        self._dirty.add(key)
-        self._schedule()
+    # -- bringing it into the kernel
 
-    def _schedule(self, delay: float = GATHER_SECONDS) -> None:
-        self.health.queued()
-        if self._applying:
-            self._again = True
-        elif self._timer is None:
-            self._timer = self._world.call_later(delay, self._fire)
-
-    def _fire(self) -> None:
-        self._timer = None
-        self._applying = True
-        asyncio.get_running_loop().create_task(self._apply())
-
-    async def _apply(self) -> None:
-        failed, started = False, time.monotonic()
-        triggers, self._triggers = self._triggers, []
-        try:
-            target, serving = await self._target()
-            transaction = rules.change(self._settings, self._applied, target)
-            if transaction:
-                await asyncio.to_thread(nft.apply, transaction)
-                self.transactions += 1
-            self._applied = target
-            await self._follow_up(serving)
-        except nft.NftError as error:
-            self.health.failed()
-            log.error("nftables refused the change; all rules are set anew: %s", error)
-            failed = not await self._reset()
-        finally:
-            self._applying = False
-        if not failed:
-            self.health.updated(time.monotonic() - started, triggers)
-        if failed or self._again:
-            self._again = False
-            self._schedule(RETRY_SECONDS if failed else GATHER_SECONDS)
-
-    async def _reset(self) -> bool:
-        """Someone else changed the table: replace it as a whole."""
-        target, serving = await self._target()
-        settings = self._settings
-        try:
-            text = rules.base(settings) + rules.change(settings, rules.Ruleset(), target)
-            await asyncio.to_thread(nft.apply, text)
-        except nft.NftError as error:
-            log.error("nftables refused the whole table: %s", error)
-            return False
-        self._applied = target
-        await self._follow_up(serving)
-        return True
-
-    async def _follow_up(self, serving: conntrack.Serving) -> None:
-        """Does what the kernel needs after the rules. A flow that is forgotten is translated anew by its next packet."""
-        if self._host_ports and not self._loopback:
-            self._loopback = routes.loopback(self._settings.bridge)
-        await self._servers.sync(self._checks)
-        changed, self._serving = conntrack.changed_frontends(self._serving, serving), serving
-        if changed:
+    async def _follow(self) -> None:
+        """Syncs at once after a change. What changes meanwhile becomes one transaction."""
+        while await self._changed.wait():
             try:
-                await asyncio.to_thread(conntrack.forget, changed, self._config.node_ip)
-            except OSError as error:
-                log.warning("UDP flows to endpoints that are gone stay: %s", error)
+                await self._sync()
+            except Exception:
+                log.exception("the rules could not be changed; all are written anew")
+                self.health.failed()
+                await self._world.sleep(RETRY_SECONDS)
+                self._wake()
 
-    async def _target(self) -> tuple[rules.Ruleset, conntrack.Serving]:
-        """The rules as they should be now, and where UDP flows may lead; recomputes only services that changed."""
-        dirty, self._dirty = self._dirty, set()
-        for key in dirty:
-            service = self._backends.service(key)
-            self._ports.pop(key, None)
-            self._checks.pop(key, None)
-            if service and is_ours(service):
-                slices = self._backends.slices_of(key)
-                self._ports[key] = service_ports(service, slices, self._place)
-                if check := health_check(service, slices, self._place.node):
-                    self._checks[key] = check
-        ports = [*(port for found in self._ports.values() for port in found), *self._host_ports]
-        ports = await self._without_neighbours(ports)
-        return rules.ruleset(ports), conntrack.serving(ports)
+    async def _sync(self) -> None:
+        self._changed.clear()
+        started, triggers = time.monotonic(), list(self._triggers)
+        self._triggers.clear()
+        observed, self._dirty = [self._observe(owner) for owner in self._dirty], set()
+        await self._in_thread(self._claim, observed, self._node)
+        for table in self._tables:
+            if stale := await self._in_thread(table.sync, self._ranges(table.settings.family)):
+                self._stale.setdefault(table, set()).update(stale)
+                self._has_stale.set()
+            while table.conflicts:
+                owner, message = table.conflicts.pop()
+                self._warn(owner, "NodePortInUse" if owner.kind == "Service" else "HostPortInUse", message)
+        if self._has_host_ports:
+            sysctls.route_localnet(self._config.bridge)
+        self.health.updated(time.monotonic() - started, triggers)
+        for key, message in (await self._servers.sync(dict(self._checks))).items():
+            self._warn(Owner("Service", key), "FailedToStartServiceHealthcheck", message)
 
-    async def _without_neighbours(self, ports: list[Port]) -> list[Port]:
-        """Leaves out the node ports that another cluster on this machine has, and says so."""
-        wanted = {port.front for port in ports if not port.front.address}
-        if wanted == self._node_ports and not self._lost:
-            return ports
-        self._node_ports = wanted
-        try:
-            taken = await asyncio.to_thread(port_claims.taken, self._settings.table) if wanted else {}
-        except nft.NftError as error:
-            log.warning("node ports of other clusters are not known: %s", error)
-            return ports
-        ours = [port for port in ports if port.front not in taken]
-        lost = {(key, port.front) for key, found in self._ports.items() for port in found if port.front in taken}
-        for key, front in lost - self._lost:
-            if service := self._backends.service(key):
-                what = f"Node port {front.port}/{front.protocol.upper()} of this machine leads to another cluster"
-                self._recorder.emit(service, "Warning", "NodePortInUse", f"{what} (nftables table {taken[front]})")
-        self._lost = lost
-        if lost:
-            self._looking = self._world.call_later(NEIGHBOUR_SECONDS, self._schedule)
-        return ours
+    def _in_thread(self, function: Callable[..., T], *arguments: object) -> asyncio.Future[T]:
+        return asyncio.get_running_loop().run_in_executor(self._thread, function, *arguments)
+
+    def _observe(self, owner: Owner) -> Observed:
+        slices = self._backends.slices_of(owner.key) if owner.kind == "Service" else ()
+        return Observed(owner, self._owners[owner.kind].get(*owner.key), slices)
+
+    def _claim(self, observed: list[Observed], node: NodeView) -> None:
+        for owner, obj, slices in observed:
+            if owner.kind == "Pod":
+                self._has_host_ports = True
+                for table in self._tables:
+                    table.claim(owner, host_ports(obj, table.settings.family) if obj else ())
+                continue
+            for table in self._tables:
+                table.claim(owner, service_ports(obj, slices, node, table.settings.family) if obj else ())
+            self._checks.pop(owner.key, None)
+            if obj and (check := health_check(obj, slices, node.name)):
+                self._checks[owner.key] = check
+
+    def _ranges(self, family: Family) -> list[str]:
+        further = (cidr for obj in self._service_cidrs.list() for cidr in obj["spec"].get("cidrs") or ())
+        texts = {*self._config.service_cidrs, *self._config.load_balancer_cidrs, *further}
+        return sorted(str(cidr) for text in texts if family_of(text) == family and (cidr := parse_cidr(text)))
+
+    async def _forget_flows(self) -> None:
+        """Deletes stale flows beside the syncs, which need not wait for it. Flows are judged by the newest ports."""
+        while await self._has_stale.wait():
+            self._has_stale.clear()
+            stale, self._stale = self._stale, {}
+            for table, fronts in stale.items():
+                try:
+                    await asyncio.to_thread(
+                        conntrack.forget, table.settings.family, fronts, table.ports, self._node.ips
+                    )
+                except OSError as error:
+                    log.warning("flows to endpoints that are gone stay: %s", error)
+            await self._world.sleep(FORGET_SECONDS)
+
+    async def _check(self) -> None:
+        while True:
+            await self._world.sleep(CHECK_SECONDS)
+            self._wake()
+            if message := sysctls.conntrack_warning():
+                log.warning("%s", message)  # the event needs a connection
+                self._tell_node("Warning", "ConntrackFull", message)
+
+    # -- events
+
+    def _warn(self, owner: Owner, reason: str, message: str) -> None:
+        if obj := self._owners[owner.kind].get(*owner.key):
+            regarding = {"apiVersion": "v1", "kind": owner.kind, "metadata": obj["metadata"]}
+            self._recorder.emit(regarding, "Warning", reason, message)
+
+    def _tell_node(self, kind: str, reason: str, message: str) -> None:
+        node = {"kind": "Node", "metadata": {"name": self._node.name, "uid": self._node.name}}
+        self._recorder.emit(node, kind, reason, message)

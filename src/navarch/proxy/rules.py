@@ -1,241 +1,218 @@
-"""From what is to be forwarded to nftables: pure functions from Ports to text.
+"""Pure functions from Ports to nftables: chains as text, and elements as bytes.
 
-One table with flat maps, so that a packet costs the same at any number of services and a changed endpoint is a
-change of a few map elements:
+Each family has a table. The first packet of a connection takes three look-ups there, at any number of Services:
 
-    services    address . protocol . port -> goto pick-N    (N: how many endpoints)
-    pick-N      puts a random index below N into the packet mark, then
-    endpoints   address . protocol . port . index -> endpoint address . port
+    services    address . protocol . port -> the number of a chain
+    chains      number -> that chain, which puts the index of a random endpoint into the packet mark
+    endpoints   address . protocol . port . index -> the endpoint's address . port
 
-Node ports work alike, with the mark's high bit telling the masquerade rule. Only a service with session affinity has a
-chain of its own. Whatever still has a service address after translation has no endpoints, and is rejected; so is what goes to a
-service's address outside that range (`refused`).
-
-Host ports answer on the loopback address too. Such packets need a source that pods can answer to, and the bridge a setting
-(routes.loopback) under which pods could reach what listens on the node's loopback: they are kept from that first of all.
-
-What belongs to no connection that the kernel knows (a late packet, outside the window) is not passed to or from pods: untranslated, it
-would make the other side reset a connection that is well.
+Node ports have the same maps without the address. A chain names no frontend and no endpoint, so all ports of one kind with
+as many endpoints share it; only session affinity and source ranges need chains of their own.
 """
 
 from __future__ import annotations
 
+import hashlib
+import ipaddress
+import socket
+import struct
 from collections.abc import Iterable
-from dataclasses import dataclass, field
+from functools import lru_cache
 from typing import NamedTuple
 
-from navarch.proxy.services import Frontend, Port
+from navarch.proxy.services import IPV4, Affinity, Endpoint, Family, Frontend, Kind, Port
 
-MASQUERADE_BIT = 0x10000
-"""In the packet mark: this packet's source must become the node's."""
+MASQUERADE = 0x10000
+"""In the packet mark: the source must become the node's, so that replies come back this way."""
+MASQUERADE_UNLESS_POD = 0x8000
+"""Likewise, except for a pod, whose replies come this way in any case."""
+FIRST_INDEX = 0x1000
+"""The packet is routed with the index in its mark, and people's own routing rules are fond of small marks."""
+PROTOCOLS = {"tcp": 6, "udp": 17, "sctp": 132}
+PROTOCOL_NAMES = {number: name for name, number in PROTOCOLS.items()}
+PROTOCOL_AND_PORT, PORT, MARK = struct.Struct("!B3xH2x"), struct.Struct("!H2x"), struct.Struct("=I")
+SETS = {
+    "services": "{address} . inet_proto . inet_service : mark",
+    "node-ports": "inet_proto . inet_service : mark",
+    "chains": "mark : verdict",
+    "endpoints": "{address} . inet_proto . inet_service . mark : {address} . inet_service",
+    "node-port-endpoints": "inet_proto . inet_service . mark : {address} . inet_service",
+    "hairpins": "{address} . {address}",
+}
 
 
 class Settings(NamedTuple):
-    """The settings of a node's rules, which do not change while it runs."""
+    """The settings of one family's table, which do not change while the node runs."""
 
-    table: str
+    name: str
+    family: Family
     pod_cidr: str
-    service_cidr: str
     bridge: str
     bridge_netfilter: bool = True
     """Whether replies between pods of one bridge pass the rules (br_netfilter); without it they are masqueraded."""
 
-
-@dataclass(slots=True)
-class Ruleset:
-    """The parts that change: map and set elements, and the chains of services with session affinity."""
-
-    elements: dict[str, dict[str, str]] = field(default_factory=dict)
-    """Map name -> key -> value; a set's values are empty."""
-    counts: set[int] = field(default_factory=set)
-    """Which pick-N chains are needed."""
-    chains: dict[str, str] = field(default_factory=dict)
-    """Chain of a service with session affinity -> its rules."""
-    clients: dict[str, int] = field(default_factory=dict)
-    """Set of the clients that one endpoint remembers (named as its chain) -> seconds."""
+    @property
+    def table(self) -> str:
+        return f"{self.family.nft} {self.name}"
 
 
-MAPS = {
-    "services": "map {name} {{ type ipv4_addr . inet_proto . inet_service : verdict; }}",
-    "node-ports": "map {name} {{ type inet_proto . inet_service : verdict; }}",
-    "endpoints": "map {name} {{ type ipv4_addr . inet_proto . inet_service . mark : ipv4_addr . inet_service; }}",
-    "node-port-endpoints": "map {name} {{ type inet_proto . inet_service . mark : ipv4_addr . inet_service; }}",
-    "refused": "set {name} {{ type ipv4_addr . inet_proto . inet_service; }}",
-    "hairpins": "set {name} {{ type ipv4_addr . ipv4_addr; }}",
-}
+class Chain(NamedTuple):
+    name: str
+    rules: tuple[str, ...]
+    hook: str = ""
+    client_seconds: int = 0
+    """For so long a set of the same name remembers the clients that came this way; 0: there is no set."""
 
 
-def ruleset(ports: Iterable[Port]) -> Ruleset:
-    """The changing parts for these ports. Of two ports with one front the first wins."""
-    result = Ruleset({name: {} for name in MAPS})
-    services, node_ports = result.elements["services"], result.elements["node-ports"]
-    for port in ports:
-        front = port.front
-        key = _front_key(front)
-        table = services if front.address else node_ports
-        if key in table:
-            continue
-        if not port.endpoints:
-            if front.address:
-                result.elements["refused"][key] = ""
-            continue
-        for endpoint in port.endpoints:
-            result.elements["hairpins"][f"{endpoint.address} . {endpoint.address}"] = ""
-        if port.affinity_seconds:
-            chain = f"{_affinity_name(front)}-{port.affinity_seconds}"  # a set's timeout cannot be changed
-            _add_affinity_chains(result, port, chain)
-            table[key] = f"goto {chain}"
-            continue
-        offset = MASQUERADE_BIT if port.masquerade else 0
-        count = len(port.endpoints)
-        result.counts.add(count)
-        table[key] = f"goto {_pick(front, count, port.masquerade)}"
-        endpoints = result.elements["endpoints" if front.address else "node-port-endpoints"]
-        for index, endpoint in enumerate(port.endpoints):
-            endpoints[f"{key} . {index + offset:#x}"] = f"{endpoint.address} . {endpoint.port}"
-    return result
-
-
-def _front_key(front: Frontend) -> str:
-    prefix = f"{front.address} . " if front.address else ""
-    return f"{prefix}{front.protocol} . {front.port}"
-
-
-def _pick(front: Frontend, count: int, masquerade: bool) -> str:
-    return f"pick-{'service' if front.address else 'node'}-{'masquerade-' if masquerade else ''}{count}"
-
-
-def _pick_chains(count: int) -> Iterable[tuple[str, str]]:
-    for address, endpoints in (
-        ("ip daddr . ", "endpoints"),
-        ("", "node-port-endpoints"),
-    ):
-        kind = "service" if address else "node"
-        key = f"{address}meta l4proto . th dport . meta mark"
-        for infix, offset in (("", 0), ("masquerade-", MASQUERADE_BIT)):
-            yield (
-                f"pick-{kind}-{infix}{count}",
-                f"meta mark set numgen random mod {count} offset {offset} dnat ip to {key} map @{endpoints}",
-            )
-
-
-def _affinity_name(front: Frontend) -> str:
-    return f"affinity-{front.address or 'node'}-{front.protocol}-{front.port}"
-
-
-def _add_affinity_chains(result: Ruleset, port: Port, chain: str) -> None:
-    """A chain that sends a client to where it went before (a set per endpoint), else to a random endpoint."""
-    mark = f"meta mark set {MASQUERADE_BIT:#x} " if port.masquerade else ""
-    protocol = port.front.protocol
-    names: list[str] = []
-    for endpoint in port.endpoints:
-        name = f"{chain}-{endpoint.address}-{endpoint.port}"
-        names.append(name)
-        target = f"meta l4proto {protocol} dnat ip to {endpoint.address}:{endpoint.port}"
-        result.chains[name] = f"update @{name} {{ ip saddr }} {mark}{target}"
-        result.clients[name] = port.affinity_seconds
-    known = [f"ip saddr @{name} goto {name}" for name in names]
-    choices = ", ".join(f"{i} : goto {name}" for i, name in enumerate(names))
-    result.chains[chain] = "\n".join([*known, f"numgen random mod {len(names)} vmap {{ {choices} }}"])
-
-
-def base(settings: Settings) -> str:
-    """The table as it is with no services at all: replaces whatever table of that name there was."""
-    maps = "\n".join("  " + text.format(name=name) for name, text in MAPS.items())
-    pods, services = settings.pod_cidr, settings.service_cidr
-    same_bridge = (
-        "" if settings.bridge_netfilter else f"    ct status dnat ip saddr {pods} ip daddr {pods} masquerade\n"
+def base_chains(settings: Settings) -> list[Chain]:
+    """Returns the chains that every table has, except `refused_ranges`."""
+    ip, pods, bridge = settings.family.nft, settings.pod_cidr, f'"{settings.bridge}"'
+    port, loopback = "meta l4proto . th dport", settings.family.loopback
+    translate = (
+        f"meta mark set {ip} daddr . {port} map @services meta mark vmap @chains",
+        f"{ip} daddr != {loopback} fib daddr type local meta mark set {port} map @node-ports meta mark vmap @chains",
     )
-    return f"""\
-table ip {settings.table} {{ }}
-delete table ip {settings.table}
-table ip {settings.table} {{
-{maps}
-  chain translate {{
-    ip daddr . meta l4proto . th dport vmap @services
-    ip daddr != 127.0.0.0/8 fib daddr type local meta l4proto . th dport vmap @node-ports
-  }}
-  chain prerouting {{
-    type nat hook prerouting priority dstnat; policy accept;
-    meta l4proto {{ tcp, udp, sctp }} goto translate
-  }}
-  chain output {{
-    type nat hook output priority -100; policy accept;
-    meta l4proto {{ tcp, udp, sctp }} goto translate
-  }}
-  chain postrouting {{
-    type nat hook postrouting priority srcnat; policy accept;
-    meta mark and {MASQUERADE_BIT:#x} == {MASQUERADE_BIT:#x} masquerade
-    ct status dnat ip saddr . ip daddr @hairpins masquerade
-    ct status dnat ip saddr 127.0.0.0/8 oifname "{settings.bridge}" masquerade
-{same_bridge}    ip saddr {pods} ip daddr != {{ {pods}, {services} }} oifname != "{settings.bridge}" masquerade
-  }}
-  chain from-pods {{
-    type filter hook prerouting priority raw; policy accept;
-    iifname "{settings.bridge}" ip daddr 127.0.0.0/8 drop
-  }}
-  chain refuse {{
-    meta l4proto tcp reject with tcp reset
-    reject with icmp type port-unreachable
-  }}
-  chain forward {{
-    type filter hook forward priority filter; policy accept;
-    ip saddr {pods} ct state invalid drop
-    ip daddr {pods} ct state invalid drop
-    ip daddr {services} goto refuse
-    ip daddr . meta l4proto . th dport @refused goto refuse
-  }}
-  chain local {{
-    type filter hook output priority filter; policy accept;
-    ip daddr {services} goto refuse
-    ip daddr . meta l4proto . th dport @refused goto refuse
-  }}
-}}
-"""
+    sources = [
+        f"meta mark & {MASQUERADE:#x} != 0",
+        f"meta mark & {MASQUERADE_UNLESS_POD:#x} != 0 {ip} saddr != {pods}",
+        f"{ip} saddr . {ip} daddr @hairpins",
+        f"{ip} saddr {loopback} oifname {bridge}",
+    ]
+    if not settings.bridge_netfilter:
+        sources.append(f"iifname {bridge} oifname {bridge}")
+    # A late packet that is not translated back would make the other side reset a connection that is well.
+    invalid = [f"ct state invalid {ip} {side} {pods} drop" for side in ("saddr", "daddr")]
+    new = "ct state new goto refused-ranges"
+    chains = [
+        Chain("nat-prerouting", translate, "nat hook prerouting priority -100"),
+        Chain("nat-output", translate, "nat hook output priority -100"),
+        # A packet that meets a transaction half-way finds no endpoint. It is dropped, so that it is sent again.
+        Chain("to-endpoints", (f"dnat {ip} to {ip} daddr . {port} . meta mark map @endpoints", "drop")),
+        Chain("to-node-port-endpoints", (f"dnat {ip} to {port} . meta mark map @node-port-endpoints", "drop")),
+        Chain("nat-postrouting", ("ct status dnat oif != lo goto masquerading",), "nat hook postrouting priority 100"),
+        Chain("masquerading", tuple(f"{source} masquerade fully-random" for source in sources)),
+        Chain("filter-input", (new,), "filter hook input priority 0"),
+        Chain("filter-forward", (new, *invalid), "filter hook forward priority 0"),
+        Chain("filter-output", (new,), "filter hook output priority 0"),
+        Chain("refuse", ("meta l4proto tcp reject with tcp reset", "reject")),
+    ]
+    if settings.family == IPV4:  # see sysctls.route_localnet
+        guard = f"ip daddr {loopback} iifname {bridge} drop"
+        chains.append(Chain("from-pods", (guard,), "filter hook prerouting priority -300"))
+    return chains
 
 
-def change(settings: Settings, old: Ruleset, new: Ruleset) -> str:
-    """The transaction that turns `old` into `new`; "" where they are alike."""
-    table = f"ip {settings.table}"
-    lines = _added_chains(table, old, new)
-    for name in MAPS:
-        before, after = old.elements.get(name, {}), new.elements[name]
-        gone = [key for key, value in before.items() if after.get(key) != value]
-        added = [key for key, value in after.items() if before.get(key) != value]
-        lines += _element_lines("delete", table, name, gone, {})
-        lines += _element_lines("add", table, name, added, after)
-    lines += _removed_chains(table, old, new)
-    return "\n".join(lines) + "\n" if lines else ""
+def refused_ranges(settings: Settings, ranges: Iterable[str]) -> Chain:
+    """Returns the chain that refuses what still goes to these ranges after translation."""
+    return Chain("refused-ranges", tuple(f"{settings.family.nft} daddr {cidr} goto refuse" for cidr in ranges))
 
 
-def _added_chains(table: str, old: Ruleset, new: Ruleset) -> list[str]:
-    lines: list[str] = []
-    for count in sorted(new.counts - old.counts):
-        for name, rule in _pick_chains(count):
-            lines += [f"add chain {table} {name}", f"add rule {table} {name} {rule}"]
-    for name in sorted(new.clients.keys() - old.clients.keys()):
-        options = f"type ipv4_addr; size 65536; flags dynamic, timeout; timeout {new.clients[name]}s;"
-        lines.append(f"add set {table} {name} {{ {options} }}")
-    changed = sorted(name for name, rules in new.chains.items() if old.chains.get(name) != rules)
-    lines += [f"add chain {table} {name}" for name in changed]
-    for name in changed:
-        lines.append(f"flush chain {table} {name}")
-        lines += [f"add rule {table} {name} {rule}" for rule in new.chains[name].splitlines()]
-    return lines
+def port_chains(settings: Settings, port: Port) -> list[Chain]:
+    """Returns the chain that a port's packets come to, and after it those that it leads on to."""
+    ip, further = settings.family.nft, list[Chain]()
+
+    def pick(endpoints: tuple[Endpoint, ...], mark: int) -> str:
+        if not endpoints:
+            return "drop"
+        if port.affinity:
+            further.extend(_affinity_chains(ip, port.front.protocol, port.affinity, endpoints))
+            return f"meta mark set {mark:#x} goto {further[-1].name}"
+        index = f"numgen random mod {len(endpoints)} offset {mark + FIRST_INDEX:#x}"
+        return f"meta mark set {index} goto to-{maps_of(port.front)[1]}"
+
+    usual = pick(port.endpoints, _masquerade(port)) if port.serving else "goto refuse"
+    rules = (usual,)
+    if port.serving and port.external is not None:
+        rules = (f'iifname "{settings.bridge}" {usual}', f"fib saddr type local {usual}", pick(port.external, 0))
+    chain = _named("pick", rules)
+    if not port.source_ranges:
+        return [chain, *further]
+    allowed = (f"{ip} saddr {cidr} goto {chain.name}" for cidr in port.source_ranges)
+    return [_named("firewall", (*allowed, "drop")), chain, *further]
 
 
-def _removed_chains(table: str, old: Ruleset, new: Ruleset) -> list[str]:
-    removed = sorted(old.chains.keys() - new.chains.keys())
-    lines = [f"flush chain {table} {name}" for name in removed]
-    lines += [f"delete chain {table} {name}" for name in removed]
-    lines += [f"delete set {table} {name}" for name in sorted(old.clients.keys() - new.clients.keys())]
-    for count in sorted(old.counts - new.counts):
-        lines += [f"delete chain {table} {name}" for name, _ in _pick_chains(count)]
-    return lines
+def _masquerade(port: Port) -> int:
+    """Returns the mark on the way to `port.endpoints`. Nothing is masqueraded on the way to `port.external`."""
+    if port.kind is Kind.CLUSTER_IP or port.external is not None:
+        return MASQUERADE_UNLESS_POD
+    return 0 if port.kind is Kind.HOST_PORT else MASQUERADE
 
 
-def _element_lines(verb: str, table: str, name: str, keys: list[str], values: dict[str, str]) -> list[str]:
-    if not keys:
-        return []
-    elements = ", ".join(f"{key} : {values[key]}" if values.get(key) else key for key in keys)
-    return [f"{verb} element {table} {name} {{ {elements} }}"]
+def _affinity_chains(ip: str, protocol: str, affinity: Affinity, endpoints: tuple[Endpoint, ...]) -> list[Chain]:
+    """Returns a chain for each endpoint, and last one that sends a client where it went before, else to any of them."""
+    chains: list[Chain] = []
+    for address, port in endpoints:
+        name = f"endpoint-{_digest(*affinity, protocol, address, port)}"
+        target = f"[{ipaddress.ip_address(address)}]:{port}" if ":" in address else f"{address}:{port}"
+        rules = (f"update @{name} {{ {ip} saddr }}", f"meta l4proto {protocol} dnat to {target}")
+        chains.append(Chain(name, rules, client_seconds=affinity.seconds))
+    known = (f"{ip} saddr @{chain.name} goto {chain.name}" for chain in chains)
+    new = (f"numgen random mod {len(chains) - i} 0 goto {chain.name}" for i, chain in enumerate(chains))
+    return [*chains, _named("affinity", (*known, *new))]
+
+
+@lru_cache(maxsize=256)
+def _named(prefix: str, rules: tuple[str, ...]) -> Chain:
+    """Names a chain after its rules. So a chain never changes, and it can be written before anything leads to it."""
+    return Chain(f"{prefix}-{_digest(*rules)}", rules)
+
+
+def _digest(*parts: str | int) -> str:
+    return hashlib.blake2s(repr(parts).encode(), digest_size=10).hexdigest()
+
+
+def declare_sets(settings: Settings) -> str:
+    """Returns the commands that make the table and its sets where they are missing."""
+    lines = [f"add table {settings.table}\n"]
+    for name, kind in SETS.items():
+        types = kind.format(address=_address_type(settings))
+        lines.append(f"add {'map' if ':' in kind else 'set'} {settings.table} {name} {{ type {types}; }}\n")
+    return "".join(lines)
+
+
+def declare_chains(settings: Settings, chains: list[Chain]) -> str:
+    """Returns the commands that make these chains, or give them their rules anew."""
+    table, lines = settings.table, list[str]()
+    for chain in chains:
+        lines.append(f"add chain {table} {chain.name}" + (f" {{ type {chain.hook}; }}" if chain.hook else ""))
+        if chain.client_seconds:
+            options = f"type {_address_type(settings)}; flags dynamic, timeout; timeout {chain.client_seconds}s;"
+            lines.append(f"add set {table} {chain.name} {{ {options} }}")
+    for chain in chains:
+        lines.append(f"flush chain {table} {chain.name}")
+        lines += [f"add rule {table} {chain.name} {rule}" for rule in chain.rules]
+    return "".join(f"{line}\n" for line in lines)
+
+
+def _address_type(settings: Settings) -> str:
+    return f"{settings.family.name.lower()}_addr"
+
+
+def maps_of(front: Frontend) -> tuple[str, str]:
+    """Names the map that has a frontend, and the one that has its endpoints."""
+    return ("services", "endpoints") if front.address else ("node-ports", "node-port-endpoints")
+
+
+def frontend_key(family: Family, front: Frontend) -> bytes:
+    address = socket.inet_pton(family.number, front.address) if front.address else b""
+    return address + PROTOCOL_AND_PORT.pack(PROTOCOLS[front.protocol], front.port)
+
+
+def frontend_of(family: Family, key: bytes) -> Frontend:
+    address, (protocol, port) = key[:-8], PROTOCOL_AND_PORT.unpack(key[-8:])
+    return Frontend(socket.inet_ntop(family.number, address) if address else "", PROTOCOL_NAMES.get(protocol, ""), port)
+
+
+def endpoint_elements(family: Family, key: bytes, port: Port) -> dict[bytes, bytes]:
+    """Returns the elements that lead from the frontend with this key to the port's endpoints."""
+    if port.affinity:
+        return {}
+    return {
+        key + MARK.pack(index): socket.inet_pton(family.number, address) + PORT.pack(number)
+        for mark, endpoints in ((_masquerade(port), port.endpoints), (0, port.external or ()))
+        for index, (address, number) in enumerate(endpoints, mark + FIRST_INDEX)
+    }
+
+
+def hairpin_key(family: Family, address: str) -> bytes:
+    return socket.inet_pton(family.number, address) * 2

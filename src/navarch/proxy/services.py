@@ -1,26 +1,41 @@
-"""From Services and EndpointSlices to what the proxy forwards: pure functions.
+"""Pure functions from Services, EndpointSlices and pods to what one node forwards.
 
-A `Port` is one address, protocol and port that traffic is taken from, and the endpoints it goes to, already chosen by the
-rules for readiness, traffic policy and topology (KEP-1669, KEP-2086, KEP-2433, KEP-4444): ready endpoints, or, where a Local policy has none ready on
-the node, those that still serve while they terminate.
+A `Port` is a frontend with its endpoints, already chosen by readiness, traffic policy and topology (KEP-1669, KEP-2086,
+KEP-2433, KEP-4444). Every address in it has been parsed, and is in canonical form.
 """
 
 from __future__ import annotations
 
-import ipaddress
-from collections.abc import Iterable, Mapping, Sequence
+import socket
+from collections.abc import Iterable, Iterator, Sequence
+from enum import IntEnum
 from typing import NamedTuple
 
 from navarch.api.objects import is_terminal
 from navarch.api.well_known import HEADLESS, SERVICE_PROXY_NAME
 from navarch.client import backends
 from navarch.client.backends import ServicePort
+from navarch.machinery.names import parse_cidr, parse_ip
 from navarch.machinery.trees import get
 from navarch.machinery.types import Obj
 
-OTHERS = (SERVICE_PROXY_NAME, HEADLESS)
-"""Labels of Services and EndpointSlices that are another proxy's, or nobody's to forward."""
-LOOPBACK = "127.0.0.1"
+SOURCE_RANGES = "service.beta.kubernetes.io/load-balancer-source-ranges"
+MAX_ENDPOINTS = 0x7000
+"""Of one port, so that their indexes fit into the packet mark. Further ones get no traffic."""
+
+
+class Family(NamedTuple):
+    """An IP family, as the API, nftables and sockets name it."""
+
+    name: str
+    nft: str
+    number: int
+    unspecified: str
+    loopback: str
+
+
+IPV4 = Family("IPv4", "ip", socket.AF_INET, "0.0.0.0", "127.0.0.0/8")
+IPV6 = Family("IPv6", "ip6", socket.AF_INET6, "::", "::1")
 
 
 class Endpoint(NamedTuple):
@@ -29,118 +44,186 @@ class Endpoint(NamedTuple):
 
 
 class Frontend(NamedTuple):
-    """An address and port where traffic arrives. An empty address is any of the node's own (a node port)."""
+    """An address and port where traffic arrives. An empty address is any of the node's own, except loopback."""
 
     address: str
     protocol: str
     port: int
 
 
+class Kind(IntEnum):
+    """What a frontend is to its owner. Where several owners want one frontend, the lowest kind gets it."""
+
+    CLUSTER_IP = 0
+    NODE_PORT = 1
+    HOST_PORT = 2
+    LOAD_BALANCER = 3
+    EXTERNAL_IP = 4
+
+
+class Affinity(NamedTuple):
+    """Session affinity by the client's address. Frontends of one scope remember their clients together."""
+
+    scope: str
+    seconds: int
+
+
 class Port(NamedTuple):
     front: Frontend
+    kind: Kind
     endpoints: tuple[Endpoint, ...]
-    affinity_seconds: int = 0
-    """Session affinity by client address; 0 for none."""
-    masquerade: bool = False
-    """Replies must come back through this node: set where traffic from outside may go to another node."""
     serving: tuple[Endpoint, ...] = ()
-    """UDP: whom flows that exist may go on to, policies or not; empty: the endpoints."""
+    """Where flows that exist may go on to, whatever the policies say. Empty: clients are refused."""
+    hairpins: tuple[str, ...] = ()
+    """Addresses of the endpoints that may be on this node, and so may be led to themselves."""
+    affinity: Affinity | None = None
+    created: str = ""
+    """When its owner was. Of two owners of one kind the older gets the frontend."""
+    external: tuple[Endpoint, ...] | None = None
+    """With externalTrafficPolicy Local: the endpoints for all clients but the node and its pods."""
+    source_ranges: tuple[str, ...] = ()
+    """The clients that are let in; empty: all."""
 
 
-class NodeLocation(NamedTuple):
-    """The node and zone of a proxy."""
+class NodeView(NamedTuple):
+    """What a proxy knows of its own node, and which other nodes do not answer it."""
 
-    node: str
+    name: str
+    ips: tuple[str, ...] = ()
     zone: str = ""
+    silent: frozenset[str] = frozenset()
+
+
+def family_of(address_or_range: str) -> Family:
+    return IPV6 if ":" in address_or_range else IPV4
 
 
 def is_ours(obj: Obj) -> bool:
     """Whether this proxy forwards for the Service, or to the slice's endpoints, at all."""
-    return not any(label in (obj["metadata"].get("labels") or {}) for label in OTHERS)
+    labels = obj["metadata"].get("labels") or ()
+    return SERVICE_PROXY_NAME not in labels and HEADLESS not in labels
 
 
-def service_ports(service: Obj, slices: Iterable[Obj], place: NodeLocation) -> list[Port]:
-    """Everything that one Service has the node at `place` forward."""
+def service_ports(service: Obj, slices: Iterable[Obj], node: NodeView, family: Family) -> list[Port]:
+    """Returns all that a node forwards for a Service in one family."""
     spec = service["spec"]
-    if spec.get("type") == "ExternalName" or spec.get("clusterIP") in (None, "", "None"):
+    cluster_ips = _addresses(spec.get("clusterIPs") or [spec.get("clusterIP") or ""], family)
+    if not cluster_ips or spec.get("type") == "ExternalName" or not is_ours(service):
         return []
-    found = backends.by_port(s for s in slices if s.get("addressType") == "IPv4" and is_ours(s))
+    found = backends.by_port(s for s in slices if s.get("addressType") == family.name and is_ours(s))
     ports: list[Port] = []
-    for port in spec.get("ports") or []:
-        candidates = found.get(ServicePort(port.get("name") or "", port.get("protocol") or "TCP"), ())
-        ports.extend(_fronts(service, port, candidates, place))
+    for port in spec.get("ports") or ():
+        name = ServicePort(port.get("name") or "", port.get("protocol") or "TCP")
+        candidates = _answering(found.get(name, ()), node)
+        usable = _usable(candidates, node)
+        serving = [c for c in candidates if c.serving or c.ready] if 0 < len(usable) < len(candidates) else usable
+        endpoints = _endpoints(usable, family)
+        cluster = Port(
+            Frontend(cluster_ips[0], name.protocol.lower(), port["port"]),
+            Kind.CLUSTER_IP,
+            endpoints,
+            endpoints if serving is usable else _endpoints(serving, family),
+            _addresses([c.address for c in serving if c.node in (node.name, "")], family),
+            _affinity(service, name),
+            service["metadata"].get("creationTimestamp") or "",
+        )
+        internal = external = cluster
+        if spec.get("internalTrafficPolicy") == "Local":
+            internal = cluster._replace(endpoints=_local(candidates, node, family))
+        if spec.get("externalTrafficPolicy") == "Local":
+            external = cluster._replace(external=_local(candidates, node, family))
+        ports += [internal, *_external_ports(service, port.get("nodePort"), external, node, family)]
     return ports
 
 
-def _fronts(service: Obj, port: Obj, candidates: Sequence[backends.Endpoint], place: NodeLocation) -> Iterable[Port]:
-    spec = service["spec"]
-    protocol = port.get("protocol", "TCP").lower()
-    affinity = 0
-    if spec.get("sessionAffinity") == "ClientIP":
-        affinity = get(spec, "sessionAffinityConfig", "clientIP", "timeoutSeconds", default=10800)
-    internal_local = spec.get("internalTrafficPolicy") == "Local"
-    external_local = spec.get("externalTrafficPolicy") == "Local"
-    inside = _usable(candidates, internal_local, place)
-    outside = _usable(candidates, external_local, place)
-    serving = _places(c for c in candidates if c.serving) if protocol == "udp" else ()
-    for address in spec.get("clusterIPs") or [spec["clusterIP"]]:
-        if _is_ipv4(address):
-            yield Port(Frontend(address, protocol, port["port"]), inside, affinity, serving=serving)
-    external = list(spec.get("externalIPs") or [])
-    external += [i["ip"] for i in get(service, "status", "loadBalancer", "ingress", default=[]) if i.get("ip")]
-    for address in external:
-        if _is_ipv4(address):
-            yield Port(Frontend(address, protocol, port["port"]), outside, affinity, not external_local, serving)
-    if node_port := port.get("nodePort"):
-        yield Port(Frontend("", protocol, node_port), outside, affinity, not external_local, serving)
+def _external_ports(service: Obj, node_port: int | None, port: Port, node: NodeView, family: Family) -> Iterator[Port]:
+    """Repeats a port at the frontends that clients outside the cluster use."""
+    _, protocol, number = port.front
+    if node_port:
+        yield port._replace(front=Frontend("", protocol, node_port), kind=Kind.NODE_PORT)
+    if ingress := get(service, "status", "loadBalancer", "ingress"):
+        for address in _addresses((i.get("ip") or "" for i in ingress if i.get("ipMode") != "Proxy"), family):
+            front, ranges = Frontend(address, protocol, number), _source_ranges(service, address, node)
+            yield port._replace(front=front, kind=Kind.LOAD_BALANCER, source_ranges=ranges)
+    for address in _addresses(service["spec"].get("externalIPs") or (), family):
+        yield port._replace(front=Frontend(address, protocol, number), kind=Kind.EXTERNAL_IP)
 
 
-def _places(endpoints: Iterable[backends.Endpoint]) -> tuple[Endpoint, ...]:
-    return tuple(sorted({Endpoint(e.address, e.port) for e in endpoints}))
+def _source_ranges(service: Obj, address: str, node: NodeView) -> tuple[str, ...]:
+    """Returns who may use a load balancer's address. A node that holds the address has it as its source, too."""
+    annotated = get(service, "metadata", "annotations", SOURCE_RANGES, default="").split(",")
+    parsed = (parse_cidr(text.strip()) for text in service["spec"].get("loadBalancerSourceRanges") or annotated)
+    ranges = [found for found in parsed if found and family_of(str(found)) == family_of(address)]
+    from_node = any(ip in found for ip in map(parse_ip, node.ips) if ip for found in ranges)
+    return (*map(str, ranges), *([str(parse_ip(address))] if from_node else []))
 
 
-def _usable(candidates: Sequence[backends.Endpoint], local_only: bool, place: NodeLocation) -> tuple[Endpoint, ...]:
-    pool = [c for c in candidates if c.node == place.node] if local_only else candidates
-    usable = [c for c in pool if c.ready]
-    usable = usable if local_only else _near(usable, place)
-    return _places(usable or (c for c in pool if c.serving and c.terminating))
+def _affinity(service: Obj, port: ServicePort) -> Affinity | None:
+    if service["spec"].get("sessionAffinity") != "ClientIP":
+        return None
+    seconds = get(service, "spec", "sessionAffinityConfig", "clientIP", "timeoutSeconds", default=10800)
+    return Affinity(f"{service['metadata']['namespace']}/{service['metadata']['name']}:{port.name}", seconds)
 
 
-def _near(ready: Sequence[backends.Endpoint], place: NodeLocation) -> Sequence[backends.Endpoint]:
-    """Picks the endpoints meant for this node, else for its zone; all, where an endpoint has no hint or none is for here."""
-    for here, hints in ((place.node, [c.for_nodes for c in ready]), (place.zone, [c.for_zones for c in ready])):
-        if here and all(hints) and any(here in hint for hint in hints):
-            return [c for c, hint in zip(ready, hints, strict=True) if here in hint]
+def _answering(candidates: Sequence[backends.Endpoint], node: NodeView) -> Sequence[backends.Endpoint]:
+    """Leaves out the endpoints on silent nodes, unless none would be left: then it may be the probes that are lost."""
+    if not node.silent:
+        return candidates
+    others = [c for c in candidates if c.node not in node.silent]
+    return others if _usable(others) else candidates
+
+
+def _local(candidates: Sequence[backends.Endpoint], node: NodeView, family: Family) -> tuple[Endpoint, ...]:
+    return _endpoints(_usable([c for c in candidates if c.node == node.name]), family)
+
+
+def _usable(candidates: Sequence[backends.Endpoint], near: NodeView | None = None) -> Sequence[backends.Endpoint]:
+    """Picks the ready endpoints, or else those that still serve while they terminate."""
+    if ready := [c for c in candidates if c.ready]:
+        return _near(ready, near) if near else ready
+    return [c for c in candidates if c.serving and c.terminating]
+
+
+def _near(ready: Sequence[backends.Endpoint], node: NodeView) -> Sequence[backends.Endpoint]:
+    """Picks the endpoints meant for this node, else for its zone; all, where one has no hint or none is for here."""
+    if all(c.for_nodes for c in ready) and (found := [c for c in ready if node.name in c.for_nodes]):
+        return found
+    if all(c.for_zones for c in ready) and (found := [c for c in ready if node.zone in c.for_zones]):
+        return found
     return ready
 
 
-def host_ports(pods: Iterable[Obj]) -> list[Port]:
-    """The hostPorts of the node's running pods (pods on the host's network have no need).
-
-    Without an address they are on all of the node's, loopback included: a node port is not."""
+def host_ports(pod: Obj, family: Family) -> list[Port]:
+    """Returns the host ports of a running pod. Those without an address answer on IPv4's loopback address too."""
+    addresses = _addresses((each["ip"] for each in get(pod, "status", "podIPs", default=[])), family)
+    if not addresses or pod["spec"].get("hostNetwork") or is_terminal(pod):
+        return []
+    everywhere = ("", "127.0.0.1") if family == IPV4 else ("",)
+    containers = [*(pod["spec"].get("initContainers") or ()), *pod["spec"]["containers"]]
     found: list[Port] = []
-    for pod in pods:
-        address = get(pod, "status", "podIP", default="")
-        if pod["spec"].get("hostNetwork") or not _is_ipv4(address) or is_terminal(pod):
-            continue
-        for container in [*pod["spec"].get("initContainers", []), *pod["spec"]["containers"]]:
-            found.extend(_host_ports(container, address))
+    for port in (port for container in containers for port in container.get("ports") or () if port.get("hostPort")):
+        hosts = _addresses([port.get("hostIP") or family.unspecified], family)
+        endpoints = (Endpoint(addresses[0], port["containerPort"]),)
+        for host in everywhere if family.unspecified in hosts else hosts:
+            front = Frontend(host, (port.get("protocol") or "TCP").lower(), port["hostPort"])
+            found.append(Port(front, Kind.HOST_PORT, endpoints, endpoints, addresses))
     return found
 
 
-def _host_ports(container: Mapping[str, object], address: str) -> Iterable[Port]:
-    ports = container.get("ports")
-    for port in ports if isinstance(ports, list) else []:
-        if port.get("hostPort"):
-            host = port.get("hostIP") or ""
-            endpoints = (Endpoint(address, port["containerPort"]),)
-            for each in ("", LOOPBACK) if host in ("", "0.0.0.0") else (host,):
-                yield Port(Frontend(each, port.get("protocol", "TCP").lower(), port["hostPort"]), endpoints)
+def _endpoints(chosen: Iterable[backends.Endpoint], family: Family) -> tuple[Endpoint, ...]:
+    """Sorts endpoints, and leaves out those that no packet can go to: the API lets a slice have any number as a port."""
+    found = {Endpoint(ip, c.port) for c in chosen if 0 < c.port <= 0xFFFF and (ip := _canonical(c.address, family))}
+    return tuple(sorted(found)[:MAX_ENDPOINTS])
 
 
-def _is_ipv4(address: str) -> bool:
+def _addresses(texts: Iterable[str], family: Family) -> tuple[str, ...]:
+    return tuple([address for text in texts if (address := _canonical(text, family))])
+
+
+def _canonical(text: str, family: Family) -> str:
+    """Returns an address as the kernel's tools write it, or "" where the text is no address of the family."""
     try:
-        ipaddress.IPv4Address(address)
-    except ValueError:
-        return False
-    return True
+        packed = socket.inet_pton(family.number, text)
+    except (OSError, ValueError):
+        return ""
+    return text if family is IPV4 else socket.inet_ntop(family.number, packed)

@@ -1,110 +1,60 @@
-"""Which UDP flows are forgotten when endpoints go."""
+"""Which flows are forgotten when endpoints go, and how many the kernel has room for."""
 
 from __future__ import annotations
 
-import socket
-import struct
-from typing import Any
+from pathlib import Path
 
-from navarch.proxy import conntrack
-from navarch.proxy.conntrack import Flow
-from navarch.proxy.services import Endpoint, Frontend, NodeLocation, Port, service_ports
+import pytest
 
-NODE = "192.0.2.10"
+from navarch.kernel import sysctl
+from navarch.proxy import conntrack, sysctls
+from navarch.proxy.services import Endpoint, Frontend, Kind, Port
+
+NODE, ELSEWHERE = "192.0.2.10", "198.51.100.1"
 A, B = Endpoint("10.244.0.5", 53), Endpoint("10.244.0.6", 53)
 SERVICE, NODE_PORT = Frontend("10.96.0.20", "udp", 53), Frontend("", "udp", 30053)
-FRONTS = {SERVICE: frozenset({A}), NODE_PORT: frozenset({A})}
+UNCHANGED, GONE = Frontend("10.96.0.21", "udp", 30053), Frontend("", "udp", 30054)
 
 
-def forgotten(*found: Flow) -> list[Flow]:
-    return list(conntrack.stale(found, FRONTS, NODE))
+def port(front: Frontend, *serving: Endpoint) -> Port:
+    return Port(front, Kind.CLUSTER_IP, serving, serving)
 
 
-def test_a_flow_to_an_endpoint_that_serves_stays() -> None:
-    assert forgotten(Flow("10.96.0.20", 53, A), Flow(NODE, 30053, A)) == []
+@pytest.mark.parametrize(
+    ("address", "number", "endpoint", "stale"),
+    [
+        ("10.96.0.20", 53, A, False),
+        ("10.96.0.20", 53, B, True),
+        ("10.96.0.20", 54, B, False),
+        (NODE, 30053, A, False),
+        ("192.0.2.77", 30053, B, True),  # another address of the node
+        (NODE, 30053, Endpoint(NODE, 30053), True),  # it began before the Service
+        (ELSEWHERE, 30053, Endpoint(ELSEWHERE, 30053), False),  # a server elsewhere with that port
+        ("10.96.0.21", 30053, B, False),  # another Service with that port
+        (NODE, 30054, A, True),
+        (NODE, 30054, Endpoint(NODE, 30054), False),  # a server of the node, which has the port now
+    ],
+)
+def test_stale_flows(address: str, number: int, endpoint: Endpoint, stale: bool) -> None:
+    ports = {p.front: p for p in (port(SERVICE, A), port(NODE_PORT, A), port(UNCHANGED, B))}
+    flow = conntrack.Flow(Frontend(address, "udp", number), endpoint, answered=True)
+    assert conntrack.is_stale(flow, {SERVICE, NODE_PORT, GONE}, ports, [NODE]) is stale
 
 
-def test_a_flow_to_an_endpoint_that_is_gone_is_forgotten() -> None:
-    gone = [Flow("10.96.0.20", 53, B), Flow(NODE, 30053, B), Flow("192.0.2.77", 30053, B)]
-    assert forgotten(*gone) == gone
+def test_flows_are_not_searched_for_a_further_endpoint() -> None:
+    one, both = port(SERVICE, A), port(SERVICE, A, B)
+    changes = ((one, both), (both, one), (None, one), (one, None))
+    assert [conntrack.may_leave_stale_flows(*change) for change in changes] == [False, True, True, True]
 
 
-def test_a_flow_that_came_before_any_endpoint_is_forgotten() -> None:
-    untranslated = Flow(NODE, 30053, Endpoint(NODE, 30053))
-    assert forgotten(untranslated) == [untranslated]
-
-
-def test_other_flows_are_none_of_ours() -> None:
-    outside = Flow("198.51.100.1", 30053, Endpoint("198.51.100.1", 30053))  # a server elsewhere with our node port
-    assert forgotten(outside, Flow("10.96.0.20", 54, B), Flow("10.96.0.21", 53, B)) == []
-
-
-def test_flows_are_looked_at_where_an_endpoint_went_or_the_first_came() -> None:
-    one, both = {SERVICE: frozenset({A})}, {SERVICE: frozenset({A, B})}
-    assert conntrack.changed_frontends(both, one) == one
-    assert conntrack.changed_frontends({}, one) == one
-    assert conntrack.changed_frontends(one, both) == {}  # what there was still serves
-    assert conntrack.changed_frontends(one, {}) == {SERVICE: frozenset()}  # nobody is left
-
-
-def test_flows_end_with_their_service_and_with_its_last_endpoint() -> None:
-    nobody = {SERVICE: conntrack.NOBODY, NODE_PORT: conntrack.NOBODY}
-    gone = [Flow("10.96.0.20", 53, A), Flow(NODE, 30053, A)]
-    server = Flow(NODE, 30053, Endpoint(NODE, 30053))  # of the node, which may have the port now
-    assert list(conntrack.stale([*gone, server], nobody, NODE)) == gone
-
-
-def udp_ports(*endpoints: dict[str, Any], **spec: Any) -> list[Port]:
-    service = {
-        "metadata": {"name": "dns", "namespace": "default"},
-        "spec": {"clusterIP": "10.96.0.20", "ports": [{"port": 53, "protocol": "UDP"}], **spec},
-    }
-    piece = {
-        "metadata": {},
-        "addressType": "IPv4",
-        "ports": [{"port": 53, "protocol": "UDP"}],
-        "endpoints": list(endpoints),
-    }
-    return service_ports(service, [piece], NodeLocation("a"))
-
-
-def endpoint(address: str, node: str = "a", **conditions: bool) -> dict[str, Any]:
-    return {"addresses": [address], "nodeName": node, "conditions": {"ready": True, **conditions}}
-
-
-def test_flows_may_go_on_to_whoever_serves_whatever_the_policies_say() -> None:
-    dying = endpoint("10.244.0.6", ready=False, serving=True, terminating=True)
-    assert conntrack.serving(udp_ports(endpoint("10.244.0.5"), dying)) == {SERVICE: {A, B}}
-    away = endpoint("10.244.0.6", "b")
-    assert conntrack.serving(udp_ports(endpoint("10.244.0.5"), away, internalTrafficPolicy="Local")) == {
-        SERVICE: {A, B}
-    }
-
-
-def test_only_udp_has_flows_to_forget() -> None:
-    assert conntrack.serving([Port(Frontend("10.96.0.20", "tcp", 53), (A,))]) == {}
-    assert conntrack.serving([Port(NODE_PORT, (A,))]) == {NODE_PORT: {A}}  # a host port
-
-
-def attribute(kind: int, content: bytes) -> bytes:
-    return struct.pack("=HH", 4 + len(content), kind) + content + b"\0" * (-len(content) % 4)
-
-
-def side(source: Endpoint, destination: Endpoint, protocol: int) -> bytes:
-    addresses = attribute(1, socket.inet_aton(source.address)) + attribute(2, socket.inet_aton(destination.address))
-    ports = attribute(2, source.port.to_bytes(2, "big")) + attribute(3, destination.port.to_bytes(2, "big"))
-    return attribute(1 | 0x8000, addresses) + attribute(2 | 0x8000, attribute(1, bytes([protocol])) + ports)
-
-
-def told(protocol: int) -> bytes:
-    client, front = Endpoint("10.244.0.9", 4000), Endpoint("10.96.0.20", 53)
-    both = attribute(1 | 0x8000, side(client, front, protocol)) + attribute(2 | 0x8000, side(B, client, protocol))
-    return both + attribute(7, b"\0\0\0\x1e") + attribute(12, b"\1\2\3\4")
-
-
-def test_the_kernels_words_are_read() -> None:
-    flow = conntrack.parse(told(socket.IPPROTO_UDP))
-    assert flow and flow[:3] == ("10.96.0.20", 53, B)
-    assert attribute(12, b"\1\2\3\4") in flow.name  # the very flow, not a later one with the same ports
-    assert conntrack.parse(told(socket.IPPROTO_TCP)) is None
-    assert conntrack.parse(b"") is None
+@pytest.mark.parametrize(("before", "after"), [(1000, 262144), (500000, 500000)])
+def test_the_table_grows_with_the_cores_and_never_shrinks(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, before: int, after: int
+) -> None:
+    monkeypatch.setattr(sysctl, "ROOT", tmp_path)
+    monkeypatch.setattr("os.cpu_count", lambda: 8)
+    (tmp_path / "net/netfilter").mkdir(parents=True)
+    for name, value in (("max", before), ("buckets", before // 4)):
+        (tmp_path / f"{sysctls.CONNTRACK}_{name}").write_text(str(value))
+    sysctls.tune_conntrack()
+    assert [int(sysctl.read(f"{sysctls.CONNTRACK}_{name}")) for name in ("max", "buckets")] == [after, after // 4]

@@ -61,7 +61,7 @@ def test_nobody_asks_for_other_services(spec: dict[str, Any]) -> None:
 
 
 async def test_a_services_port_says_whether_the_node_has_endpoints() -> None:
-    servers, port, other = HealthServers(Health(Clock()), lambda: None), free_port(), free_port()
+    servers, port, other = HealthServers(Health(Clock()), lambda: None, ["127.0.0.1"]), free_port(), free_port()
     key = Key("shop", "web")
     await servers.sync({key: HealthCheck(port, 2)})
     status, head, body = await ask(port)
@@ -80,13 +80,14 @@ async def test_a_services_port_says_whether_the_node_has_endpoints() -> None:
 
 
 async def test_a_port_that_is_taken_harms_nothing_else() -> None:
-    servers, free = HealthServers(Health(Clock()), lambda: None), free_port()
+    servers, free = HealthServers(Health(Clock()), lambda: None, ["127.0.0.1"]), free_port()
     with socket.socket() as taken:
         taken.bind(("127.0.0.1", 0))
         taken.listen()
         checks = {Key("a", "taken"): HealthCheck(taken.getsockname()[1], 1), Key("a", "free"): HealthCheck(free, 1)}
-        await servers.sync(checks)
+        assert list(await servers.sync(checks)) == [Key("a", "taken")]
         assert (await ask(free))[0] == 200
+    assert await servers.sync(checks) == {}
     await servers.stop()
 
 
@@ -94,7 +95,7 @@ async def test_the_proxy_is_not_well_when_changes_wait_too_long_or_the_node_goes
     clock, port, metrics = Clock(), free_port(), free_port()
     health = Health(clock)
     node: dict[str, Any] = {"metadata": {}, "spec": {}}
-    servers = HealthServers(health, lambda: node)
+    servers = HealthServers(health, lambda: node, ["127.0.0.1"])
     await servers.start(port, metrics)
     assert [(await ask(port, path))[0] for path in ("/healthz", "/livez", "/else")] == [200, 200, 404]
     health.queued()

@@ -1,38 +1,32 @@
-"""What the proxy forwards where: from Services and EndpointSlices to nftables elements."""
+"""What the proxy forwards where: from Services and EndpointSlices to nftables chains and elements."""
 
 from __future__ import annotations
 
 from typing import Any
 
 import pytest
+from tests.support import services
+from tests.support.services import endpoint_slice, service
 
+from navarch.machinery.types import Key, Obj
 from navarch.proxy import rules
-from navarch.proxy.services import Endpoint, Frontend, NodeLocation, Port, host_ports, is_ours, service_ports
+from navarch.proxy.ruleset import SPARE_CHAINS, Claims, Owner, Ruleset
+from navarch.proxy.services import IPV4, IPV6, SOURCE_RANGES, Frontend, NodeView, Port, host_ports, service_ports
 
-SETTINGS = rules.Settings("navarch-test", "10.244.0.0/16", "10.96.0.0/16", "nv0")
-
-
-def service(**spec: Any) -> dict[str, Any]:
-    base = {"clusterIP": "10.96.0.20", "clusterIPs": ["10.96.0.20"], "type": "ClusterIP"}
-    ports = [{"port": 80, "protocol": "TCP", "targetPort": 8080}]
-    return {"metadata": {"name": "web", "namespace": "default"}, "spec": {**base, "ports": ports, **spec}}
+SETTINGS = rules.Settings("navarch", IPV4, "10.244.0.0/16", "nv0")
+ADDRESS, NODE = "10.96.0.20", NodeView("a", ("192.0.2.1",))
 
 
-def piece(*endpoints: dict[str, Any]) -> dict[str, Any]:
-    return {
-        "metadata": {"name": "web-1", "namespace": "default", "labels": {"kubernetes.io/service-name": "web"}},
-        "addressType": "IPv4",
-        "ports": [{"port": 8080, "name": "", "protocol": "TCP"}],
-        "endpoints": list(endpoints),
-    }
+def endpoint(last: int, node: str = "a", **conditions: bool) -> Obj:
+    return services.endpoint(f"10.244.0.{last}", node, **conditions)
 
 
-def endpoint(last: int, node: str = "a", **conditions: bool) -> dict[str, Any]:
-    return {"addresses": [f"10.244.0.{last}"], "nodeName": node, "conditions": {"ready": True, **conditions}}
+def ports_of(obj: Obj, *endpoints: Obj, node: NodeView = NODE) -> list[Port]:
+    return service_ports(obj, [endpoint_slice(obj, endpoints)], node, IPV4)
 
 
-def forwarded(spec: dict[str, Any], *endpoints: dict[str, Any], zone: str = "") -> dict[Frontend, tuple[str, ...]]:
-    ports = service_ports(service(**spec), [piece(*endpoints)], NodeLocation("a", zone))
+def forwarded(spec: Obj, *endpoints: Obj, zone: str = "", silent: str = "") -> dict[Frontend, tuple[str, ...]]:
+    ports = ports_of(service(ADDRESS, **spec), *endpoints, node=NodeView("a", zone=zone, silent=frozenset(silent)))
     return {p.front: tuple(e.address for e in p.endpoints) for p in ports}
 
 
@@ -76,115 +70,88 @@ def test_local_policies_know_no_hints() -> None:
     assert list(found.values()) == [("10.244.0.1",)]
 
 
-def test_node_ports_are_on_every_address_of_the_node_and_masqueraded() -> None:
-    spec = {"type": "NodePort", "ports": [{"port": 80, "nodePort": 30080, "protocol": "TCP"}]}
-    ports = service_ports(service(**spec), [piece(endpoint(5))], NodeLocation("a"))
-    assert Port(Frontend("", "tcp", 30080), (Endpoint("10.244.0.5", 8080),), 0, True) in ports
-
-
-def test_a_local_policy_keeps_to_the_node_and_keeps_the_source() -> None:
-    spec = {
-        "type": "NodePort",
-        "externalTrafficPolicy": "Local",
-        "ports": [{"port": 80, "nodePort": 30080, "protocol": "TCP"}],
-    }
-    ports = {
-        p.front: p for p in service_ports(service(**spec), [piece(endpoint(5), endpoint(6, "b"))], NodeLocation("a"))
-    }
-    outside = ports[Frontend("", "tcp", 30080)]
-    assert [e.address for e in outside.endpoints] == ["10.244.0.5"] and not outside.masquerade
-    assert len(ports[Frontend("10.96.0.20", "tcp", 80)].endpoints) == 2
-
-
-def test_load_balancer_and_external_addresses_are_forwarded() -> None:
-    web = service(type="LoadBalancer", externalIPs=["192.0.2.9"])
-    web["status"] = {"loadBalancer": {"ingress": [{"ip": "192.0.2.8"}]}}
-    fronts = {p.front.address for p in service_ports(web, [piece(endpoint(5))], NodeLocation("a"))}
-    assert fronts == {"10.96.0.20", "192.0.2.8", "192.0.2.9"}
-
-
 def test_headless_and_external_name_services_are_not_forwarded() -> None:
     assert forwarded({"clusterIP": "None", "clusterIPs": ["None"]}, endpoint(5)) == {}
     assert forwarded({"type": "ExternalName"}, endpoint(5)) == {}
 
 
-def test_host_ports_of_running_pods() -> None:
-    pod = {
-        "metadata": {"name": "p", "namespace": "default"},
-        "spec": {"containers": [{"name": "c", "ports": [{"containerPort": 80, "hostPort": 8081}]}]},
-        "status": {"podIP": "10.244.0.9", "phase": "Running"},
-    }
-    found = {port.front: port.endpoints for port in host_ports([pod])}
-    here = (Endpoint("10.244.0.9", 80),)
-    assert found == {Frontend("", "tcp", 8081): here, Frontend("127.0.0.1", "tcp", 8081): here}
-    pod["spec"]["containers"][0]["ports"][0]["hostIP"] = "192.0.2.10"
-    assert host_ports([pod]) == [Port(Frontend("192.0.2.10", "tcp", 8081), here)]
-    pod["status"]["phase"] = "Succeeded"
-    assert host_ports([pod]) == []
+def test_traffic_leaves_its_zone_rather_than_go_to_a_silent_node() -> None:
+    far = {**hinted(2, "y"), "nodeName": "c"}
+    assert list(forwarded({}, hinted(1, "x"), far, zone="x", silent="b").values()) == [("10.244.0.2",)]
 
 
-def ports(count: int, affinity: int = 0) -> list[Port]:
-    found = tuple(Endpoint(f"10.244.0.{i}", 80) for i in range(2, 2 + count))
-    return [Port(Frontend("10.96.0.20", "tcp", 80), found, affinity)]
+def test_a_load_balancer_that_is_a_proxy_is_not_bypassed() -> None:
+    ingress = [{"ip": "192.0.2.8", "ipMode": "VIP"}, {"ip": "192.0.2.9", "ipMode": "Proxy"}, {"hostname": "lb"}]
+    assert {front.address for front in forwarded({"ingress": ingress}, endpoint(5))} == {ADDRESS, "192.0.2.8"}
 
 
-def test_the_ruleset_maps_a_service_to_its_count_and_its_endpoints() -> None:
-    built = rules.ruleset(ports(2))
-    assert built.elements["services"] == {"10.96.0.20 . tcp . 80": "goto pick-service-2"}
-    assert built.elements["endpoints"] == {
-        "10.96.0.20 . tcp . 80 . 0x0": "10.244.0.2 . 80",
-        "10.96.0.20 . tcp . 80 . 0x1": "10.244.0.3 . 80",
-    }
+def test_source_ranges_that_let_the_node_in_do_so_under_the_load_balancers_address() -> None:
+    web = service(ADDRESS, ingress=[{"ip": "198.51.100.8"}])
+    web["metadata"]["annotations"] = {SOURCE_RANGES: "192.0.2.0/24, fd00::/8"}
+    assert [port.source_ranges for port in ports_of(web)] == [(), ("192.0.2.0/24", "198.51.100.8")]
 
 
-def test_a_service_without_endpoints_has_no_element_and_is_refused() -> None:
-    assert rules.ruleset(ports(0)).elements["services"] == {}
-    assert "ip daddr 10.96.0.0/16 goto refuse" in rules.base(SETTINGS)
+def test_a_service_has_node_ports_only_in_its_own_families() -> None:
+    assert service_ports(service(ADDRESS, node_port=30080), [], NODE, IPV6) == []
 
 
-def test_an_outside_address_without_endpoints_is_refused_too() -> None:
-    built = rules.ruleset([Port(Frontend("203.0.113.9", "udp", 53), ())])
-    assert built.elements["refused"] == {"203.0.113.9 . udp . 53": ""} and built.elements["services"] == {}
-    assert rules.base(SETTINGS).count("ip daddr . meta l4proto . th dport @refused goto refuse") == 2
+def test_flows_may_go_on_to_whoever_serves_whatever_the_policies_say() -> None:
+    dying, starting = endpoint(6, ready=False, terminating=True), endpoint(8, ready=False, serving=False)
+    (port,) = ports_of(service(ADDRESS, internalTrafficPolicy="Local"), endpoint(5), dying, endpoint(7, "b"), starting)
+    assert [e.address for e in port.serving] == ["10.244.0.5", "10.244.0.6", "10.244.0.7"]
 
 
 def test_services_of_another_proxy_are_left_alone() -> None:
-    label = {"service.kubernetes.io/service-proxy-name": "mine"}
-    headless = piece(endpoint(5))
+    web = service(ADDRESS)
+    headless = endpoint_slice(web, [endpoint(5)])
     headless["metadata"]["labels"]["service.kubernetes.io/headless"] = ""
-    assert [port.endpoints for port in service_ports(service(), [headless], NodeLocation("a"))] == [()]
-    assert is_ours(service()) and not is_ours({"metadata": {"name": "web", "labels": label}, "spec": {}})
+    assert [port.endpoints for port in service_ports(web, [headless], NODE, IPV4)] == [()]
+    web["metadata"]["labels"] = {"service.kubernetes.io/service-proxy-name": "mine"}
+    assert ports_of(web, endpoint(5)) == []
 
 
-def test_a_change_touches_only_what_changed() -> None:
-    old = rules.ruleset([*ports(2), Port(Frontend("10.96.0.21", "tcp", 80), (Endpoint("10.244.0.9", 80),))])
-    new = rules.ruleset([*ports(3), Port(Frontend("10.96.0.21", "tcp", 80), (Endpoint("10.244.0.9", 80),))])
-    text = rules.change(SETTINGS, old, new)
-    assert "10.96.0.21" not in text
-    assert "add element ip navarch-test endpoints { 10.96.0.20 . tcp . 80 . 0x2 : 10.244.0.4 . 80 }" in text
-    assert rules.change(SETTINGS, new, new) == ""
+@pytest.mark.parametrize(
+    ("host_ip", "phase", "addresses"),
+    [
+        ("", "Running", [["", "127.0.0.1"], [""]]),
+        ("0.0.0.0", "Running", [["", "127.0.0.1"], []]),
+        ("::1", "Running", [[], ["::1"]]),
+        ("no address", "Running", [[], []]),
+        ("", "Succeeded", [[], []]),
+    ],
+)
+def test_host_ports_of_each_family(host_ip: str, phase: str, addresses: list[list[str]]) -> None:
+    pod = {
+        "spec": {"containers": [{"ports": [{"containerPort": 80, "hostPort": 8081, "hostIP": host_ip}]}]},
+        "status": {"podIPs": [{"ip": "10.244.0.9"}, {"ip": "fd00::9"}], "phase": phase},
+    }
+    assert [[port.front.address for port in host_ports(pod, family)] for family in (IPV4, IPV6)] == addresses
 
 
-def test_session_affinity_remembers_clients_per_endpoint() -> None:
-    built = rules.ruleset(ports(2, affinity=600))
-    assert set(built.clients.values()) == {600} and len(built.clients) == 2
-    text = rules.change(SETTINGS, rules.Ruleset(), built)
-    assert "timeout 600s" in text and "update @affinity-10.96.0.20-tcp-80-600-10.244.0.2-80 { ip saddr }" in text
+def test_of_two_services_with_one_external_ip_the_older_has_it_until_it_goes() -> None:
+    _, port = ports_of(service(ADDRESS, externalIPs=["192.0.2.9"]))
+    claims, older, newer = Claims(), port._replace(created="2025"), port._replace(created="2026")
+    for name, ports, winner in (("a", [newer], newer), ("b", [older], older), ("b", [], newer), ("a", [], None)):
+        assert claims.replace(Owner("Service", Key("default", name)), ports) == [port.front]
+        assert claims.winner(port.front) == winner
 
 
-def test_another_timeout_of_affinity_is_another_set() -> None:
-    old, new = rules.ruleset(ports(1, affinity=600)), rules.ruleset(ports(1, affinity=30))
-    text = rules.change(SETTINGS, old, new)
-    (gone,), (come,) = old.clients, new.clients
-    assert f"delete set ip navarch-test {gone}" in text
-    assert (
-        f"add set ip navarch-test {come} {{ type ipv4_addr; size 65536; flags dynamic, timeout; timeout 30s; }}" in text
-    )
+def with_endpoints(count: int, address: str = ADDRESS) -> list[Port]:
+    return ports_of(service(address), *map(endpoint, range(100, 100 + count)))
 
 
-def test_packets_of_no_connection_do_not_reach_pods() -> None:
-    assert rules.base(SETTINGS).count("10.244.0.0/16 ct state invalid drop") == 2
+def test_a_change_touches_only_what_has_changed() -> None:
+    ruleset = Ruleset(SETTINGS)
+    ruleset.change([], with_endpoints(2) + with_endpoints(3, "10.96.0.21"))
+    change = ruleset.change(with_endpoints(2), with_endpoints(3))
+    sizes = [{name: len(each) for name, each in side.items() if each} for side in (change.deleted, change.added)]
+    assert (change.new_chains, sizes) == ([], [{"services": 1}, {"services": 1, "endpoints": 1}])
 
 
-def test_pods_are_kept_from_the_nodes_loopback() -> None:
-    assert 'iifname "nv0" ip daddr 127.0.0.0/8 drop' in rules.base(SETTINGS)
+def test_unused_chains_do_not_pile_up() -> None:
+    ruleset = Ruleset(SETTINGS)
+    chains = len(ruleset.change([], with_endpoints(0)).new_chains)
+    for count in range(2 * SPARE_CHAINS):
+        change = ruleset.change(with_endpoints(count), with_endpoints(count + 1))
+        chains += len(change.new_chains) - len(change.old_chains)
+        assert chains <= SPARE_CHAINS + 1
