@@ -20,6 +20,8 @@ SERVICE_NAME = "kubernetes.io/service-name"
 HEADLESS = "service.kubernetes.io/headless"
 SERVICE_PROXY_NAME = "service.kubernetes.io/service-proxy-name"
 """Names the proxy that is to serve a Service, where it is not the usual one."""
+LOAD_BALANCER_CLEANUP = "service.kubernetes.io/load-balancer-cleanup"
+"""The finalizer of a Service that a cloud controller manager has taken on."""
 
 # -- pods
 

@@ -1,1 +1,1 @@
-"""Cloud controllers and the Provider protocol."""
+"""The cloud controller manager: its controllers, the Provider that they work with, and a folder for each provider."""

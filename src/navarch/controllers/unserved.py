@@ -6,6 +6,7 @@ from collections.abc import Callable, Sequence
 from typing import NamedTuple
 
 from navarch.api import objects
+from navarch.api.well_known import LOAD_BALANCER_CLEANUP
 from navarch.client.interface import Resource
 from navarch.client.resources import SERVICES
 from navarch.controllers.volume_protection import own_key
@@ -19,6 +20,8 @@ INGRESS_CLASSES = Resource("networking.k8s.io", "v1", "ingressclasses", namespac
 NETWORK_POLICIES = Resource("networking.k8s.io", "v1", "networkpolicies")
 PATIENCE = 15.0
 """Seconds that whoever may be there has to give an address."""
+REMIND_SECONDS = 1800.0
+"""Events expire after an hour."""
 
 
 class Lack(NamedTuple):
@@ -34,10 +37,13 @@ def _has_address(obj: Obj) -> bool:
 
 
 def balancer_lack(service: Obj, caches: Caches) -> Lack | None:
-    """A Service of type LoadBalancer without an address, unless it names who is to balance it."""
-    spec = service["spec"]
-    if spec.get("type") != "LoadBalancer" or spec.get("loadBalancerClass") or _has_address(service):
+    """A Service of type LoadBalancer without an address, unless a cloud controller has taken it on: that one says why."""
+    spec, finalizers = service["spec"], service["metadata"].get("finalizers") or ()
+    if spec.get("type") != "LoadBalancer" or LOAD_BALANCER_CLEANUP in finalizers or _has_address(service):
         return None
+    if name := spec.get("loadBalancerClass"):
+        remedy = "install its controller, or create the Service without spec.loadBalancerClass"
+        return Lack("NoLoadBalancer", f'No load balancer of class "{name}" has given this Service an address; {remedy}')
     message = "Nothing in this cluster gives load balancers an address; the Service is reached by its cluster IP"
     ports = [str(port["nodePort"]) for port in spec.get("ports") or () if port.get("nodePort")]
     return Lack("NoLoadBalancer", f"{message} and, at every node, by port {', '.join(ports)}" if ports else message)
@@ -93,7 +99,8 @@ class UnservedController:
         left = parse_time(found["metadata"]["creationTimestamp"]) + lack.after - now
         if left > 0:
             return Plan(requeue_after=left, reasons=["something may act on it yet"])
-        return Plan([RecordEvent(found, "Warning", lack.reason, lack.message)], reasons=[lack.message])
+        event = RecordEvent(found, "Warning", lack.reason, lack.message)
+        return Plan([event], requeue_after=REMIND_SECONDS, reasons=[lack.message])
 
 
 def unserved_controllers() -> list[UnservedController]:

@@ -51,8 +51,10 @@ def attributes(data: bytes) -> Iterator[tuple[int, bytes]]:
         at += (length + 3) & ~3
 
 
-def replies(channel: socket.socket) -> Iterator[bytes]:
-    """Reads the body of each reply, up to the end of a dump or an acknowledgement. Raises the kernel's OSError."""
+def replies(channel: socket.socket, skip: int = 4) -> Iterator[bytes]:
+    """Reads the body of each reply, up to the end of a dump or an acknowledgement. Raises the kernel's OSError.
+
+    The first `skip` bytes of each are left out: netfilter's own header."""
     while True:
         data, at = channel.recv(RECEIVE_BYTES), 0
         while at < len(data):
@@ -61,7 +63,7 @@ def replies(channel: socket.socket) -> Iterator[bytes]:
                 if error := -struct.unpack_from("=i", data, at + HEADER.size)[0]:
                     raise OSError(error, os.strerror(error))
                 return
-            yield data[at + HEADER.size + 4 : at + length]
+            yield data[at + HEADER.size + skip : at + length]
             at += (length + 3) & ~3
 
 

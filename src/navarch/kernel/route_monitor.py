@@ -11,6 +11,8 @@ GROUPS = sum(1 << (group - 1) for group in (1, 3, 5, 7, 8, 9, 11, 19))
 NEW_LINK, DELETE_LINK, NEW_ADDRESS, DELETE_ADDRESS = 16, 17, 20, 21
 DELETE_ROUTE, DELETE_NEIGHBOUR, DELETE_RULE = 25, 29, 33
 SCOPE_LINK = 253
+DEPRECATED = 0x20
+"""Flag of an address that is no source of new connections, such as one of `addresses.lease`, which is renewed often."""
 HEADER_BYTES = 16
 MOST_MESSAGES = 1000
 
@@ -45,7 +47,7 @@ class RouteMonitor:
         (link,) = struct.unpack_from("=i", body, 4)
         return (
             (kind in (NEW_LINK, DELETE_LINK) and link in links)
-            or (kind in (NEW_ADDRESS, DELETE_ADDRESS) and body[3] != SCOPE_LINK)
+            or (kind in (NEW_ADDRESS, DELETE_ADDRESS) and body[3] != SCOPE_LINK and not body[2] & DEPRECATED)
             or (kind == DELETE_ROUTE and body[5] == self._protocol)
             or (kind == DELETE_NEIGHBOUR and link in static_links)
             or kind == DELETE_RULE

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
+from navarch.api.well_known import LOAD_BALANCER_CLEANUP
 from navarch.client.interface import Resource
 from navarch.client.resources import SERVICES
 from navarch.controllers import unserved
@@ -43,7 +44,8 @@ def test_load_balancers_have_time_to_get_an_address() -> None:
     assert controller.reconcile(unserved.Observed(found, lack), NOW + 5).requeue_after == 10
     (told,) = controller.reconcile(unserved.Observed(found, lack), NOW + 15).actions
     assert isinstance(told, RecordEvent) and told.reason == "NoLoadBalancer" and "30080" in told.message
-    assert unserved.balancer_lack(service(loadBalancerClass="example.com/mine"), Classes()) is None
+    assert "example.com/mine" in str(unserved.balancer_lack(service(loadBalancerClass="example.com/mine"), Classes()))
+    assert unserved.balancer_lack({**found, "metadata": {"finalizers": [LOAD_BALANCER_CLEANUP]}}, Classes()) is None
     served = {**found, "status": {"loadBalancer": {"ingress": [{"ip": "192.0.2.1"}]}}}
     assert unserved.balancer_lack(served, Classes()) is None
 

@@ -1,0 +1,41 @@
+"""Which Services get a load balancer, and which nodes stand behind it."""
+
+from __future__ import annotations
+
+from navarch.api import objects
+from navarch.machinery.trees import get
+from navarch.machinery.types import Obj
+
+EXCLUDED = "node.kubernetes.io/exclude-from-external-load-balancers"
+TO_BE_DELETED = "ToBeDeletedByClusterAutoscaler"
+
+
+def wants_load_balancer(service: Obj) -> bool:
+    """Whether the Service asks for a load balancer, and names no class of somebody else's."""
+    return service["spec"].get("type") == "LoadBalancer" and not service["spec"].get("loadBalancerClass")
+
+
+def is_local(service: Obj) -> bool:
+    return service["spec"].get("externalTrafficPolicy") == "Local"
+
+
+def ingress_of(service: Obj) -> list[Obj]:
+    return get(service, "status", "loadBalancer", "ingress", default=None) or []
+
+
+def ingress_ips(service: Obj) -> list[str]:
+    return [point["ip"] for point in ingress_of(service) if point.get("ip")]
+
+
+def takes_traffic(node: Obj) -> bool:
+    """Whether load balancers may lead to the node. Its health is theirs to check."""
+    excluded = objects.labels_of(node).get(EXCLUDED, "false").lower() not in ("false", "f", "0")
+    return not (excluded or objects.is_deleting(node) or has_taint(node, TO_BE_DELETED))
+
+
+def has_taint(node: Obj, key: str) -> bool:
+    return any(taint["key"] == key for taint in node["spec"].get("taints") or ())
+
+
+def addresses_of(node: Obj) -> list[Obj]:
+    return get(node, "status", "addresses", default=None) or []

@@ -1,0 +1,38 @@
+"""The controllers that a provider needs, each with upstream's service account."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from typing import Any
+
+from navarch.client.informer import InformerFactory
+from navarch.client.interface import Client
+from navarch.cloud.nodes import CloudNodeController, CloudNodeLifecycleController
+from navarch.cloud.provider import Provider
+from navarch.cloud.routes import RouteController
+from navarch.cloud.services import ServiceController
+from navarch.controlloop.loop import ControllerLoop
+from navarch.machinery.clock import World
+
+BACKOFF_LAST = 300.0
+
+
+def loops(
+    provider: Provider,
+    pod_cidrs: Sequence[str],
+    client_for: Callable[[str], Client],
+    informers: InformerFactory,
+    world: World,
+) -> list[ControllerLoop[Any]]:
+    """Makes the loops, and does not start them. `client_for` gives a client that acts as a user."""
+    controllers: list[tuple[Any, str]] = [(ServiceController(provider, world), "service-controller")]
+    if provider.instances:
+        controllers.append((CloudNodeController(provider.instances), "node-controller"))
+        controllers.append((CloudNodeLifecycleController(provider.instances), "node-controller"))
+    if provider.routes:
+        controllers.append((RouteController(provider.routes, pod_cidrs), "route-controller"))
+    accounts = "system:serviceaccount:kube-system:"
+    return [
+        ControllerLoop(controller, client_for(accounts + account), informers, world, backoff_last=BACKOFF_LAST)
+        for controller, account in controllers
+    ]

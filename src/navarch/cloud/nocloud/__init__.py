@@ -1,0 +1,1 @@
+"""Load balancers without a cloud: the control plane gives addresses, and nodes announce them."""

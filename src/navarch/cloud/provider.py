@@ -1,0 +1,83 @@
+"""What a cloud does for a cluster: load balancers, instances and routes. Source: cloud-provider's cloud.go.
+
+Every method may be called again with the same arguments, also after a crash in the middle of it. One that fails raises
+OSError, and is tried again with back-off.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
+from typing import NamedTuple, Protocol
+
+from navarch.machinery.types import Obj
+
+
+class LoadBalancer(NamedTuple):
+    ingress: Sequence[Obj] = ()
+    """The Service's `status.loadBalancer.ingress`."""
+    pending: str = ""
+    """Why it has none, and what would help."""
+    recheck_after: float | None = None
+    """Seconds until the provider is to be asked again, though nothing has changed."""
+
+
+class LoadBalancers(Protocol):
+    async def ensure(self, service: Obj, nodes: Sequence[Obj]) -> LoadBalancer:
+        """Creates or changes the Service's load balancer, so that it leads to these nodes."""
+        ...
+
+    async def delete(self, service: Obj) -> None:
+        """Deletes whatever there is of the Service's load balancer."""
+        ...
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Instance:
+    """The machine of a node."""
+
+    provider_id: str
+    type: str = ""
+    zone: str = ""
+    region: str = ""
+    addresses: Sequence[Obj] = ()
+    """As a Node's status has them."""
+    labels: Mapping[str, str] = field(default_factory=dict[str, str])
+    shut_down: bool = False
+
+
+class Instances(Protocol):
+    async def get(self, node: Obj) -> Instance | None:
+        """Finds a node's machine, by provider ID or by name. None says that it is gone for certain: the Node is deleted."""
+        ...
+
+
+class Route(NamedTuple):
+    destination: str
+    """A range of pods."""
+    node: str
+    """Empty where the route's machine is gone."""
+
+
+class Routes(Protocol):
+    async def list(self) -> Sequence[Route]: ...
+
+    async def create(self, destination: str, node: Obj) -> None: ...
+
+    async def delete(self, route: Route) -> None: ...
+
+
+class Provider(Protocol):
+    """A cloud. A part that it does not have is None."""
+
+    @property
+    def name(self) -> str: ...
+
+    @property
+    def load_balancers(self) -> LoadBalancers | None: ...
+
+    @property
+    def instances(self) -> Instances | None: ...
+
+    @property
+    def routes(self) -> Routes | None: ...
