@@ -67,7 +67,7 @@ def _installed(program: str) -> bytes:
     return b"" if debian.needed(content) else content
 
 
-def _system(available: dict[str, bytes | str], programs: Iterable[str]) -> tuple[dict[str, bytes], dict[str, str]]:
+def system(available: dict[str, bytes | str], programs: Iterable[str]) -> tuple[dict[str, bytes], dict[str, str]]:
     """Files and links of a small system: the usual commands, these programs, and the libraries that they need."""
     picked = debian.with_libraries([*userland.programs(available), *programs], available)
     files = {f"usr/{path}" if path.startswith(MERGED) else path: data for path, data in picked.items()}
@@ -82,7 +82,7 @@ def _system(available: dict[str, bytes | str], programs: Iterable[str]) -> tuple
 
 def busybox(name: str) -> Image:
     """Busybox with all its applets, as the image of that name has."""
-    files, links = _system(debian.contents(userland.PACKAGES), ())
+    files, links = system(debian.contents(userland.PACKAGES), ())
     directories = {**BASE_DIRECTORIES, "home": 0o755, "var": 0o755, "usr/sbin": 0o755, "usr/lib64": 0o755}
     return Image(name=name, files=files, links=links, directories=directories, command=["sh"])
 
@@ -92,7 +92,7 @@ def nginx(name: str) -> Image:
     packages = ["nginx-light", "bash", "curl", *userland.PACKAGES]
     available = debian.contents(debian.closure(packages))
     places = (("usr/sbin/nginx", "sbin/nginx"), ("usr/bin/bash", "bin/bash"), ("usr/bin/curl",))
-    files, links = _system(available, [next(path for path in place if path in available) for place in places])
+    files, links = system(available, [next(path for path in place if path in available) for place in places])
     for path in ("etc/nginx/mime.types", "usr/share/nginx/html/index.html"):
         content = available[path]
         assert isinstance(content, bytes)
