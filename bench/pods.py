@@ -35,7 +35,7 @@ UPSTREAM = {"kubectl run to Ready": "560-600", "50 pods available": "8400", "50 
 def bare_config(cluster: Cluster, index: int) -> tuple[dict[str, Any], dict[str, Any]]:
     uid = f"bench-{index}"
     linux = {
-        "cgroup_parent": f"{cluster.config.cgroup}/kubepods/besteffort/pod{uid}",
+        "cgroup_parent": f"{cluster.config.layout.cgroups.root}/kubepods/besteffort/pod{uid}",
         "security_context": {"namespace_options": {}, "seccomp": {"profile_type": 1}},
     }
     sandbox = {
@@ -149,7 +149,7 @@ async def measure(cluster: Cluster, rounds: int) -> Report:
     client = HttpClient.from_kubeconfig(cluster.kubeconfig)
     report = Report("Pods (milliseconds)", ["", "p50", "p99", "n", "to bare", "upstream"])
     times: dict[str, list[float]] = {"bare": [], "request": [], "kubectl": []}
-    async with connect(cluster.config.containerd_socket) as cri:
+    async with connect(cluster.config.layout.containerd_socket) as cri:
         for index in range(rounds + 1):  # one of each in turn: what else the machine does meets them all
             found = await bare(cri, cluster, index), await by_request(client, f"made-{index}")
             more = await by_kubectl(cluster, client, f"run-{index}")

@@ -66,7 +66,7 @@ def one_run(directory: Path, archives: Path, figures: dict[str, list[float]]) ->
         until(lambda: (directory / "state" / cluster.name / "cluster.json").exists())
         config = cluster.config
         until(lambda: (config.pki / "ca.crt").exists())
-        until(lambda: (config.run / "control-plane.pid").exists())
+        until(lambda: (config.layout.run / "control-plane.pid").exists())
         process = psutil.Process(cluster.process("control-plane"))
         born = time.monotonic() - (time.time() - process.create_time())
         api = AdminApi.of(config)
@@ -74,7 +74,7 @@ def one_run(directory: Path, archives: Path, figures: dict[str, list[float]]) ->
         figures["control plane: exec to /readyz"].append(time.monotonic() - born)
         until(lambda: (nodes := api.nodes()) and not any(nodes.values()))
         figures["up to node Ready"].append(time.monotonic() - started)
-        until(lambda: name_answers(config.dns_ip))
+        until(lambda: name_answers(config.spec.dns_ip))
         figures["up to DNS answering"].append(time.monotonic() - started)
         upping.wait()
         applied = time.monotonic()

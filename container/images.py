@@ -3,8 +3,8 @@
 import sys
 from pathlib import Path
 
-from navarch.cluster import preload
-from navarch.cluster.runtime import PAUSE_IMAGE
+from navarch.node import preload
+from navarch.node.runtime import PAUSE_IMAGE
 
 for recipe, name in {"pause": PAUSE_IMAGE, **preload.EXAMPLE_IMAGES}.items():
     preload.build(recipe, name, Path(sys.argv[1]) / f"{recipe}-{preload.fingerprint()}.tar")

@@ -42,6 +42,26 @@ def cluster(network: Network, archives: Path, tmp_path_factory: pytest.TempPathF
         made.navarch("down", check=False)
 
 
+@pytest.fixture(scope="module")
+def own_network(network: Network) -> Generator[Network]:
+    """Another machine for the tests of one file, with IPv4 and IPv6. They cannot reach `cluster`."""
+    made = Network()
+    made.add_ipv6()
+    yield made
+    made.leave()
+
+
+@pytest.fixture(scope="module")
+def three_nodes(own_network: Network, archives: Path, tmp_path_factory: pytest.TempPathFactory) -> Generator[Cluster]:
+    """A dual-stack cluster of three nodes for the tests of one file. `config.nodes` has their names and layouts."""
+    made = new_cluster("three", tmp_path_factory.mktemp("three"), archives)
+    try:
+        print(made.up("--nodes", "3"))
+        yield made
+    finally:
+        made.navarch("down", check=False)
+
+
 @pytest.fixture
 def namespace(cluster: Cluster, request: pytest.FixtureRequest) -> Generator[str]:
     """A namespace for one test; gone after it."""

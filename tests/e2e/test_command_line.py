@@ -191,14 +191,14 @@ def test_pods_get_through_a_firewall_that_drops(two: Cluster) -> None:
         run("iptables", *rule)
     try:
         os.kill(two.process("node"), signal.SIGKILL)  # what a node does at its start it does at every start
-        wait_for("the opening", lambda: two.config.table in run("iptables", "-S").stdout)
+        wait_for("the opening", lambda: two.config.layout.table in run("iptables", "-S").stdout)
         two.kubectl("run", "asks-dns", "--image=busybox", "--", "sleep", "600")
         two.kubectl("wait", "--for=condition=Ready", "pod/asks-dns", "--timeout=60s")
         found = two.kubectl("exec", "asks-dns", "--", "nslookup", "kubernetes.default.svc.cluster.local").stdout
-        assert two.config.api_service_ip in found
+        assert two.config.spec.api_service_ip in found
         two.kubectl("exec", "asks-dns", "--", "nc", "-z", "-w", "5", "kubernetes.default", "443")
         address = two.get("nodes")["items"][0]["status"]["addresses"][0]["address"]
-        for port in (two.config.kubelet_port, two.config.scheduler_port):  # monitoring runs in pods
+        for port in (two.config.layout.kubelet_port, two.config.layout.scheduler_port):  # monitoring runs in pods
             two.kubectl("exec", "asks-dns", "--", "nc", "-z", "-w", "5", address, str(port))
     finally:
         for chain in ("INPUT", "FORWARD"):

@@ -13,8 +13,8 @@ from typing import Any
 import pytest
 from tests.support.harness import Cluster, wait_for
 
-from navarch.cluster.preload import archive
-from navarch.cluster.runtime import PAUSE_IMAGE, ctr
+from navarch.node.preload import archive
+from navarch.node.runtime import PAUSE_IMAGE, ctr
 
 
 def oci_archive(docker: Path, target: Path, name: str) -> None:
@@ -56,7 +56,7 @@ def runs(cluster: Cluster, namespace: str, name: str, image: str) -> None:
 
 @pytest.fixture(scope="module")
 def busybox(cluster: Cluster) -> Path:
-    return archive(cluster.config, "busybox", "busybox:latest")
+    return archive(cluster.config.layout, "busybox", "busybox:latest")
 
 
 def test_a_loaded_image_is_found_by_all_its_names(
@@ -71,7 +71,7 @@ def test_a_loaded_image_is_found_by_all_its_names(
     assert "loaded docker.io/library/busybox:latest\n" in cluster.navarch(
         "image", "load", str(tmp_path / "packed.tar.gz")
     ).stdout  # fmt: skip
-    listed = ctr(cluster.config, "images", "list", "--quiet").split()
+    listed = ctr(cluster.config.layout, "images", "list", "--quiet").split()
     by_digest = next(name for name in listed if name.startswith("docker.io/library/short-name@"))
     names = ["short-name:1", "docker.io/busybox", "index.docker.io/library/busybox:latest", by_digest]
     for number, name in enumerate(names):
@@ -86,7 +86,7 @@ def test_a_broken_archive_is_refused(cluster: Cluster, tmp_path: Path, busybox: 
 
 
 def test_the_sandbox_image_comes_back(cluster: Cluster, namespace: str) -> None:
-    ctr(cluster.config, "images", "remove", "--sync", PAUSE_IMAGE)
+    ctr(cluster.config.layout, "images", "remove", "--sync", PAUSE_IMAGE)
     runs(cluster, namespace, "after", "busybox")
 
 

@@ -17,11 +17,12 @@ from tests.support.harness import BIN, Cluster, Network, new_cluster, run, wait_
 from tests.support.pods import container, pod
 
 from navarch import testing
-from navarch.cluster import node_paths, shims, state
+from navarch.cluster import state
 from navarch.cluster.config import ClusterConfig
-from navarch.cluster.node_paths import KUBELET
 from navarch.kubelet.configuration import KIND, VERSION
 from navarch.kubelet.cpu_manager import parse
+from navarch.node import node_paths, shims
+from navarch.node.node_paths import KUBELET
 
 UNFRIENDLY = {
     "HTTPS_PROXY": "http://127.0.0.1:9",
@@ -72,12 +73,12 @@ def kill(cluster: Cluster, part: str) -> int:
 
 def test_two_clusters_do_not_meet(cluster: Cluster, beside: Cluster) -> None:
     one, other = cluster.config, beside.config
-    assert {one.pod_cidr, one.service_cidr, one.bridge, one.table}.isdisjoint(
-        {other.pod_cidr, other.service_cidr, other.bridge, other.table}
+    assert {one.spec.pod_cidrs[0], one.spec.service_cidrs[0], one.layout.bridge, one.layout.table}.isdisjoint(
+        {other.spec.pod_cidrs[0], other.spec.service_cidrs[0], other.layout.bridge, other.layout.table}
     )
     start(beside, "here")
     address = beside.get("pod", "here")["status"]["podIP"]
-    assert address.startswith(other.pod_cidr.rpartition(".0.0")[0])
+    assert address.startswith(other.spec.pod_cidrs[0].rpartition(".0.0")[0])
     assert "NotFound" in cluster.kubectl("get", "pod", "here", check=False).stderr
 
 
@@ -96,25 +97,25 @@ def test_two_clusters_want_one_node_port(cluster: Cluster, beside: Cluster, netw
     service = {"apiVersion": "v1", "kind": "Service", "metadata": {"name": "wanted"}}
 
     def holders() -> list[str]:
-        tables = [c.config.table for c in (cluster, beside)]
+        tables = [c.config.layout.table for c in (cluster, beside)]
         return [t for t in tables if "30123" in run("nft", "list", "map", "ip", t, "node-ports").stdout]
 
     for each in (cluster, beside):
         each.apply({**service, "spec": {"type": "NodePort", "ports": [port]}}, piece)
-        wait_for("the first has the port", lambda: holders() == [cluster.config.table])
+        wait_for("the first has the port", lambda: holders() == [cluster.config.layout.table])
     told = wait_for(
         "the second says so", lambda: beside.get("events", "--field-selector=reason=NodePortInUse")["items"]
     )
-    assert "30123/TCP" in told[0]["message"] and cluster.config.table in told[0]["message"]
+    assert "30123/TCP" in told[0]["message"] and cluster.config.layout.table in told[0]["message"]
     cluster.kubectl("delete", "service/wanted")
-    wait_for("the second has it then", lambda: holders() == [beside.config.table])
+    wait_for("the second has it then", lambda: holders() == [beside.config.layout.table])
     beside.kubectl("delete", "service/wanted")
 
 
 def test_agents_in_the_machines_own_namespace_find_the_kubelets_folder(cluster: Cluster, beside: Cluster) -> None:
     """It is the first cluster's. What they mount there is mounted for pods."""
     start(beside, "second")
-    if not KUBELET.samefile(cluster.config.state / "kubelet"):
+    if not KUBELET.samefile(cluster.config.layout.state / "kubelet"):
         pytest.skip("somebody else's kubelet is here")
     folder = KUBELET / "plugins" / "agent"
     folder.mkdir(parents=True)
@@ -141,10 +142,19 @@ def test_other_users_of_the_machine_reach_nothing(beside: Cluster) -> None:
     """Volumes are open to all, and may hold set-uid files. It was brought up by a shell without a umask."""
     start(beside, "open")
     config = beside.config
-    assert [oct(folder.stat().st_mode & 0o7777) for folder in (config.state, config.run)] == ["0o750", "0o750"]
-    for folder in (config.state_root, config.pki, config.logs, config.state / "kubelet", config.state / "manifests"):
+    assert [oct(folder.stat().st_mode & 0o7777) for folder in (config.layout.state, config.layout.run)] == [
+        "0o750",
+        "0o750",
+    ]
+    for folder in (
+        config.layout.state_root,
+        config.pki,
+        config.layout.logs,
+        config.layout.state / "kubelet",
+        config.layout.state / "manifests",
+    ):
         assert folder.stat().st_mode & 0o022 == 0, folder
-    written = [path for path in config.state.glob("*") if path.is_file() and path.stat().st_mode & 0o022]
+    written = [path for path in config.layout.state.glob("*") if path.is_file() and path.stat().st_mode & 0o022]
     assert written == []
 
 
@@ -236,7 +246,9 @@ def test_what_ended_while_the_node_was_away_is_noticed(beside: Cluster) -> None:
         lambda: beside.get("pod", "died")["status"]["containerStatuses"][0]["restartCount"] == 1,
     )
     beside.kubectl("wait", "--for=condition=Ready", "pod/died", "--timeout=60s")
-    wait_for("nothing of the deleted pod is left", lambda: not list((beside.config.logs / "pods").glob("*_deleted_*")))
+    wait_for(
+        "nothing of the deleted pod is left", lambda: not list((beside.config.layout.logs / "pods").glob("*_deleted_*"))
+    )
 
 
 def test_a_node_that_comes_back_knows_what_it_has_given_out(beside: Cluster) -> None:
@@ -261,7 +273,7 @@ def test_a_node_that_comes_back_knows_what_it_has_given_out(beside: Cluster) -> 
 
 def configure(cluster: Cluster, text: str) -> None:
     """Starts the node anew with these fields of a KubeletConfiguration."""
-    cluster.config.kubelet_configuration.write_text(f"apiVersion: {VERSION}\nkind: {KIND}\n{text}")
+    cluster.config.layout.kubelet_configuration.write_text(f"apiVersion: {VERSION}\nkind: {KIND}\n{text}")
     kill(cluster, "node")
 
 
@@ -336,11 +348,11 @@ def test_pods_end_before_their_machine_goes_down(beside: Cluster, tmp_path: Path
 def test_shims_that_the_runtime_has_forgotten_end(beside: Cluster) -> None:
     """containerd was killed while it started one."""
     config = beside.config
-    bundle = config.run / "containerd/io.containerd.runtime.v2.task/k8s.io/forgotten"
+    bundle = config.layout.run / "containerd/io.containerd.runtime.v2.task/k8s.io/forgotten"
     start = f"""
         mkdir -p {bundle} && cd {bundle} && echo '{{}}' >config.json && mkfifo log && (cat log >/dev/null 2>&1 &)
-        TTRPC_ADDRESS={config.containerd_socket}.ttrpc containerd-shim-runc-v2 \\
-            -namespace k8s.io -id forgotten -address {config.containerd_socket} -publish-binary /usr/bin/containerd start
+        TTRPC_ADDRESS={config.layout.containerd_socket}.ttrpc containerd-shim-runc-v2 \\
+            -namespace k8s.io -id forgotten -address {config.layout.containerd_socket} -publish-binary /usr/bin/containerd start
     """
     run("nsenter", f"--mount=/proc/{beside.process('containerd')}/ns/mnt", "sh", "-c", start)
     socket = Path((bundle / "address").read_text().removeprefix("unix://"))
@@ -363,18 +375,20 @@ def remains(config: ClusterConfig) -> list[str]:
     for entry in Path("/proc").glob("[0-9]*/cmdline"):
         with contextlib.suppress(OSError):
             words = entry.read_bytes().replace(b"\0", b" ").decode(errors="replace")
-            if str(config.run) in words or str(config.containerd_socket) in words:
+            if str(config.layout.run) in words or str(config.layout.containerd_socket) in words:
                 found.append(f"process {entry.parent.name}: {words}")
-    found += [str(p) for p in Path("/sys/fs/cgroup").glob(f"*{config.cgroups.root}")]
-    found += [str(p) for p in Path("/sys/fs/cgroup").glob(f"*/{config.cgroups.root.lstrip('/')}")]
+    found += [str(p) for p in Path("/sys/fs/cgroup").glob(f"*{config.layout.cgroups.root}")]
+    found += [str(p) for p in Path("/sys/fs/cgroup").glob(f"*/{config.layout.cgroups.root.lstrip('/')}")]
     mounts = Path("/proc/self/mountinfo").read_text().splitlines()
-    found += [line for line in mounts if str(config.state) in line or str(config.run) in line]
-    found += [line for line in run("nft", "list", "tables").stdout.splitlines() if line.endswith(f" {config.table}")]
-    found += [line for line in run("ip", "-o", "link").stdout.splitlines() if f" {config.bridge}:" in line]
+    found += [line for line in mounts if str(config.layout.state) in line or str(config.layout.run) in line]
+    found += [
+        line for line in run("nft", "list", "tables").stdout.splitlines() if line.endswith(f" {config.layout.table}")
+    ]
+    found += [line for line in run("ip", "-o", "link").stdout.splitlines() if f" {config.layout.bridge}:" in line]
     routes = run("ip", "route", "show", "table", "all").stdout.splitlines()
-    found += [r for r in routes if config.pod_cidr in r or config.service_cidr in r]
-    found += [str(file) for file in node_paths.CNI.glob("*/*") if str(config.run) in file.read_text()]
-    return found + [str(path) for path in (config.state, config.run) if path.exists()]
+    found += [r for r in routes if config.spec.pod_cidrs[0] in r or config.spec.service_cidrs[0] in r]
+    found += [str(file) for file in node_paths.CNI.glob("*/*") if str(config.layout.run) in file.read_text()]
+    return found + [str(path) for path in (config.layout.state, config.layout.run) if path.exists()]
 
 
 def test_down_leaves_nothing(beside: Cluster) -> None:
@@ -394,7 +408,7 @@ def test_a_cluster_whose_files_were_removed_by_hand_can_be_taken_down_and_made_a
         bereft.up()
         config = bereft.config
         start(bereft, "orphan")
-        shutil.rmtree(config.state, ignore_errors=True)
+        shutil.rmtree(config.layout.state, ignore_errors=True)
         again()
     assert remains(config) == []
 

@@ -67,7 +67,7 @@ class Pods:
 
 def limit(pods: Pods, what: str, pod: Pod, of_container: bool = True) -> str:
     """A limit as the kernel has it: of the pod's container, or of the whole pod."""
-    tree = pods.cluster.config.cgroups
+    tree = pods.cluster.config.layout.cgroups
     folder = tree.of_pod(pod)
     if of_container:
         folder = tree.of_container(folder, pod["status"]["containerStatuses"][0]["containerID"].partition("//")[2])

@@ -131,7 +131,7 @@ def places(cluster: Cluster, where: str) -> str:
     """The URL of a part, found as Prometheus finds it: by the Service's endpoints."""
     config = cluster.config
     if where.startswith("node//"):
-        return f"https://127.0.0.1:{config.kubelet_port}/{where.removeprefix('node//')}"
+        return f"https://127.0.0.1:{config.layout.kubelet_port}/{where.removeprefix('node//')}"
     namespace, service, port, path = where.split("/", 3)
     selector = f"kubernetes.io/service-name={service}"
     (piece,) = cluster.get("endpointslices", "-n", namespace, "-l", selector)["items"]

@@ -11,7 +11,7 @@ from typing import Any
 from tests.support.harness import Cluster, wait_for
 from tests.support.pods import FOREVER, SAYS, Pod, Run, container, phase, pod, status
 
-from navarch.cluster.runtime import PAUSE_IMAGE
+from navarch.node.runtime import PAUSE_IMAGE
 
 SLOWLY = "trap 'sleep 2; exit 0' TERM; while true; do sleep 0.1; done"
 LOG = [{"name": "v", "mountPath": "/v"}]

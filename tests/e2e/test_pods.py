@@ -188,7 +188,7 @@ def test_static_pods_have_mirrors(cluster: Cluster) -> None:
     node = cluster.get("nodes")["items"][0]["metadata"]["name"]
     made = pod("static")
     made["metadata"]["namespace"] = "default"
-    path = cluster.config.state / "manifests" / "static.json"
+    path = cluster.config.layout.state / "manifests" / "static.json"
     path.write_text(json.dumps(made))
     name = f"static-{node}"
     running = lambda: cluster.get("pod", name)["status"].get("phase") == "Running"  # noqa: E731

@@ -64,7 +64,7 @@ def test_what_tells_of_the_machine_is_hidden(run: Run) -> None:
 
 
 def test_seccomp_profiles_of_the_nodes_own(cluster: Cluster, run: Run) -> None:
-    folder = cluster.config.state / "kubelet" / "seccomp"
+    folder = cluster.config.layout.state / "kubelet" / "seccomp"
     folder.mkdir(exist_ok=True)
     (folder / "no-folders.json").write_text(json.dumps(NO_FOLDERS))
     own = {"seccompProfile": {"type": "Localhost", "localhostProfile": "no-folders.json"}}

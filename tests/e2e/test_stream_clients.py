@@ -77,7 +77,7 @@ def test_nobody_has_to_fall_back(cluster: Cluster, pod: str) -> None:
     cluster.kubectl("exec", pod, "--", "true")
     with forwarded(cluster, pod, 8080) as (web,):
         assert page(web) == b"hello\n"
-    lines = (cluster.config.logs / "audit.log").read_text().splitlines()
+    lines = (cluster.config.layout.logs / "audit.log").read_text().splitlines()
     asked = [line for line in lines if f"/pods/{pod}/exec" in line or f"/pods/{pod}/portforward" in line]
     assert asked and not [line for line in asked if '"code":403' in line]
 

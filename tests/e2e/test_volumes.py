@@ -130,7 +130,7 @@ def test_a_stateful_set_needs_no_set_up(cluster: Cluster, namespace: str) -> Non
     wait_for("it runs", lambda: printed() == "1", 60)
     cluster.kubectl("delete", "pod", "db-0", "-n", namespace)
     wait_for("the next pod has its volume", lambda: printed() == "2", 60)
-    folders = cluster.config.state / "volumes"
+    folders = cluster.config.layout.state / "volumes"
     (folder,) = [path for path in folders.iterdir() if namespace in path.name]
     larger = '{"spec":{"resources":{"requests":{"storage":"2Gi"}}}}'
     cluster.kubectl("patch", "pvc", "data-db-0", "-n", namespace, "-p", larger)

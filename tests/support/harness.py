@@ -16,16 +16,20 @@ import subprocess
 import sys
 import time
 from collections.abc import Callable
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
-from navarch.cluster import preload, state
+from navarch.cluster import state
 from navarch.cluster.config import ClusterConfig
-from navarch.cluster.runtime import PAUSE_IMAGE
+from navarch.node import preload
+from navarch.node.layout import MachineLayout
+from navarch.node.runtime import PAUSE_IMAGE
 
 CLONE_NEWNET = 0x40000000
 LIBC = ctypes.CDLL(None, use_errno=True)
 NODE_ADDRESS, GATEWAY = "192.0.2.10", "192.0.2.1"
+NODE_ADDRESS_6, GATEWAY_6 = "2001:db8::10", "2001:db8::1"
 ROOT = Path(__file__).parents[2]
 BIN = Path(sys.executable).parent
 PATIENCE = float(os.environ.get("NAVARCH_PATIENCE", "1"))
@@ -83,6 +87,12 @@ class Network:
         self.tap.bind(("outside", 0))
         self.tap.setblocking(False)
 
+    def add_ipv6(self) -> None:
+        """Gives the machine IPv6 too, so that its clusters are dual-stack."""
+        run("ip", "address", "add", f"{NODE_ADDRESS_6}/64", "dev", "inside", "nodad")
+        run("ip", "route", "add", "default", "via", GATEWAY_6, "dev", "inside")
+        run("ip", "neighbor", "add", GATEWAY_6, "lladdr", "02:00:00:00:00:01", "dev", "inside", "nud", "permanent")
+
     def left_the_machine(self) -> list[bytes]:
         """Every IPv4 packet that went out since the last call."""
         found: list[bytes] = []
@@ -110,11 +120,12 @@ class Cluster:
         self.resolv_conf = resolv_conf
         self.kubeconfig = directory / "kubeconfig"
         self.environment = {**os.environ, "KUBECONFIG": str(self.kubeconfig), "PATH": f"{BIN}:{os.environ['PATH']}"}
+        self.place = MachineLayout(name=name, state_root=directory / "state", run_root=directory / "run")
         self.places = ["--state-root", str(directory / "state"), "--run-root", str(directory / "run")]
 
     @property
     def config(self) -> ClusterConfig:
-        found = state.load(self.name, self.directory / "state", self.directory / "run")
+        found = state.load(self.place)
         assert found
         return found
 
@@ -123,12 +134,12 @@ class Cluster:
     ) -> subprocess.CompletedProcess[str]:
         command, *rest = words
         return run(
-            str(BIN / "navarch"), command, *([rest.pop(0)] if command == "image" else []),
+            str(BIN / "navarch"), command, *([rest.pop(0)] if command in ("image", "node", "token") else []),
             "--name", self.name, *self.places, *rest, check=check, timeout=timeout, env=self.environment, umask=umask,
         )  # fmt: skip
 
-    def up(self, umask: int = -1) -> str:
-        return self.navarch("up", *UP_OPTIONS, "--resolv-conf", str(self.resolv_conf), umask=umask).stdout
+    def up(self, *options: str, umask: int = -1) -> str:
+        return self.navarch("up", *UP_OPTIONS, *options, "--resolv-conf", str(self.resolv_conf), umask=umask).stdout
 
     def kubectl(
         self, *words: str, check: bool = True, timeout: float = 120, input: str | None = None, program: str = ""
@@ -144,14 +155,14 @@ class Cluster:
     def apply(self, *objects: dict[str, Any]) -> None:
         self.kubectl("apply", "-f", "-", input="\n---\n".join(json.dumps(o) for o in objects))
 
-    def process(self, name: str) -> int:
-        """The pid of one of the cluster's processes."""
-        return int((self.config.run / f"{name}.pid").read_text().split()[0])
+    def process(self, name: str, number: int = 1) -> int:
+        """The pid of one of the cluster's processes; `number` is that of a node on this machine."""
+        return int((replace(self.place, number=number).run / f"{name}.pid").read_text().split()[0])
 
 
 def build_archives() -> Path:
     """The images a cluster starts with, built once on this machine while its package registry can be reached."""
-    cache = ClusterConfig()
+    cache = MachineLayout()
     for recipe, name in {"pause": PAUSE_IMAGE, **preload.EXAMPLE_IMAGES}.items():
         preload.archive(cache, recipe, name)
     return cache.images

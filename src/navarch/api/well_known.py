@@ -32,3 +32,8 @@ MIRROR = "kubernetes.io/config.mirror"
 
 LAST_USED, INVALID_SINCE = "kubernetes.io/legacy-token-last-used", "kubernetes.io/legacy-token-invalid-since"
 ACCOUNT_NAME, ACCOUNT_UID = "kubernetes.io/service-account.name", "kubernetes.io/service-account.uid"
+
+JOINING_NODES = "system:bootstrappers:navarch:default-node-token"
+"""The group of those who have a token of `navarch token create`."""
+LOCAL_PROVISIONER, VOLUME_NODE = "navarch.io/local", "navarch.io/node"
+"""The provisioner of volumes that are folders of a node, and the annotation of such a volume that names the node."""

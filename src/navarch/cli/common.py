@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import os
 import re
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Generator
+from contextlib import AbstractContextManager, contextmanager
 from pathlib import Path
 from typing import Any, TypeVar
 
@@ -12,10 +13,13 @@ import click
 from click.shell_completion import CompletionItem
 
 from navarch.api import releases
+from navarch.cli.parameters import OwnAddresses
 from navarch.cluster import state
-from navarch.cluster.config import DEFAULT_NAME, RUN_ROOT, STATE_ROOT, ClusterConfig
-from navarch.cluster.data_format import FormatError
+from navarch.cluster.config import ClusterConfig
+from navarch.cluster.errors import ClusterError
 from navarch.machinery.types import Obj
+from navarch.node.config import NodeConfig
+from navarch.node.layout import DEFAULT_NAME, RUN_ROOT, STATE_ROOT, MachineLayout
 
 _CONTROL = re.compile(r"[\x00-\x08\x0b-\x1f\x7f-\x9f]")
 F = TypeVar("F", bound=Callable[..., Any])
@@ -24,8 +28,8 @@ F = TypeVar("F", bound=Callable[..., Any])
 def _cluster_names(ctx: click.Context, param: click.Parameter, incomplete: str) -> list[str]:
     roots = ctx.params.get("state_root") or STATE_ROOT, ctx.params.get("run_root") or RUN_ROOT
     try:
-        return [config.name for config in state.all_clusters(*roots) if config.name.startswith(incomplete)]
-    except (PermissionError, FormatError):
+        return [place.name for place in state.places(place_of("", *roots)) if place.name.startswith(incomplete)]
+    except PermissionError:
         return []
 
 
@@ -63,30 +67,110 @@ def cluster_options(function: F, default: str = "that of the current context, or
     return function
 
 
-def existing(name: str, state_root: Path, run_root: Path) -> ClusterConfig:
-    """The configuration of the cluster that is meant, or a clear way out."""
-    if name and "/" not in name and (named := state.load(name, state_root, run_root)):
-        return named  # whatever the folders of the others hold
-    clusters = {config.name: config for config in state.all_clusters(state_root, run_root)}
-    if found := clusters.get(name or _meant(clusters)):
-        return found
-    known = ", ".join(clusters)
-    if not known:
-        raise click.ClickException("there is no cluster on this machine; `navarch up` makes one")
-    raise click.ClickException(
-        f"there is no cluster {name or DEFAULT_NAME!r} on this machine; there is: {known} (--name)"
+def number_option(function: F) -> F:
+    """--number, of the processes that `up` starts for a node."""
+    return click.option("--number", type=int, default=1, help="Which of the cluster's nodes on this machine.")(function)
+
+
+def machine_options(function: F) -> F:
+    """The options of `up` and `join` that concern this machine alone."""
+    for option in (
+        click.option("--retain", is_flag=True, help="Keep what there is of a first start that fails."),
+        click.option(
+            "--cgroup-driver",
+            type=click.Choice(["cgroupfs", "systemd"]),
+            help="Who makes the cgroups of pods; systemd where it runs the machine and is to know of them. [default: cgroupfs]",
+        ),
+        click.option(
+            "--resolv-conf",
+            type=click.Path(exists=True, dir_okay=False, path_type=Path),
+            help="Whose name servers answer for names outside the cluster. [default: /etc/resolv.conf]",
+        ),
+        click.option(
+            "--node-ip",
+            "node_ips",
+            type=OwnAddresses(),
+            help="Where other nodes reach this machine, if it is on several networks.",
+        ),
+    ):
+        function = option(function)
+    return function
+
+
+def place_of(name: str, state_root: Path, run_root: Path, number: int = 1) -> MachineLayout:
+    """Returns where a cluster of that name would be kept."""
+    if "/" in name or name.startswith("."):
+        raise click.BadParameter(f"{name!r} is no name for a cluster", param_hint="--name")
+    return MachineLayout(
+        name=name or DEFAULT_NAME, number=number, state_root=state_root.absolute(), run_root=run_root.absolute()
     )
 
 
-def _meant(clusters: Mapping[str, ClusterConfig]) -> str:
-    """The cluster that the current context leads to, else the default one, else the only one."""
+def nodes_here(name: str, state_root: Path, run_root: Path) -> list[NodeConfig]:
+    """Returns the nodes that the cluster which is meant has on this machine. Raises ClickException where it has none."""
+    place = place_of(name or _meant(place_of("", state_root, run_root)), state_root, run_root)
+    if found := state.nodes(place):
+        return found
+    known = ", ".join(each.name for each in state.places(place))
+    if not known:
+        raise click.ClickException("there is no cluster on this machine; `navarch up` makes one")
+    raise click.ClickException(f"there is no cluster {place.name!r} on this machine; there is: {known} (--name)")
+
+
+def existing(name: str, state_root: Path, run_root: Path) -> ClusterConfig:
+    """Returns the cluster that is meant. Raises ClickException where its control plane is not on this machine."""
+    node = nodes_here(name, state_root, run_root)[0]
+    if found := state.load(node.layout):
+        return found
+    raise click.ClickException(
+        f"this machine is only a node of {node.server}, and has no administrator; run this there"
+    )
+
+
+def _meant(anywhere: MachineLayout) -> str:
+    """Names the cluster that the current context leads to, else the only one, else the default one."""
     from navarch.cluster import kubeconfig  # lazily: a cluster's processes are told which it is
 
     if current := kubeconfig.current(kubeconfig.merged_files()):
-        for name, config in clusters.items():
+        for config in state.all_clusters(anywhere):
             if current.leads_to(config):
-                return name
-    return next(iter(clusters)) if len(clusters) == 1 else DEFAULT_NAME
+                return config.name
+    places = state.places(anywhere)
+    return places[0].name if len(places) == 1 else DEFAULT_NAME
+
+
+def locked(state_root: Path, say: Callable[[str], None]) -> AbstractContextManager[None]:
+    return state.locked(state_root, lambda: say("Another `navarch up` or `down` is under way: waiting for it"))
+
+
+@contextmanager
+def explained() -> Generator[None]:
+    """Turns what the machine or the API server refuses into the command's error."""
+    import urllib.error
+
+    from navarch.cluster.adminapi import message_of
+    from navarch.host.platform import MissingError
+
+    try:
+        yield
+    except (MissingError, ClusterError) as error:
+        raise click.ClickException(printable(str(error))) from None
+    except urllib.error.HTTPError as error:
+        raise click.ClickException(printable(message_of(error))) from None
+    except urllib.error.URLError as error:
+        raise click.ClickException(f"the API server does not answer ({error.reason}); try: navarch status") from None
+
+
+def judge_machine(place: MachineLayout, quiet: bool) -> None:
+    """Ends the command where the machine cannot run a node, with every reason and remedy; warns of the rest."""
+    from navarch.cluster import preflight
+
+    found = preflight.judge(preflight.look(place))
+    if hindrances := preflight.told(found):
+        raise click.ClickException(hindrances)
+    for finding in found:
+        if not quiet:
+            click.echo(f"  ! {finding.problem}; remedy: {finding.remedy}", err=True)
 
 
 def access(name: str, state_root: Path, run_root: Path) -> Obj:

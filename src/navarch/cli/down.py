@@ -6,9 +6,9 @@ from pathlib import Path
 
 import click
 
-from navarch.cli.common import command_for, named_cluster_options, needs_root, quiet_option
+from navarch.cli.common import command_for, locked, named_cluster_options, needs_root, place_of, quiet_option
 from navarch.cluster import state
-from navarch.cluster.config import DEFAULT_NAME
+from navarch.node.identity import IdentityFiles
 
 
 @click.command("down")
@@ -32,14 +32,18 @@ def command(name: str, state_root: Path, run_root: Path, keep_data: bool, quiet:
 
     needs_root("`navarch down`")
     say = (lambda _: None) if quiet else click.echo
-    name = name or DEFAULT_NAME
-    with state.locked(state_root, lambda: say("Another `navarch up` or `down` is under way: waiting for it")):
-        config = state.load(name, state_root, run_root) or state.bereft(name, state_root, run_root)
-        if config is not None:
-            lifecycle.down(config, Progress(say), keep_data)
-        others = [] if config else [other.name for other in state.all_clusters(state_root, run_root)]
-    say(f"Cluster {name} is down." if config else f"There is no cluster {name}.")
-    if config and keep_data:
-        say(f"Its data is kept: {command_for('up', name)} brings it back.")
-    if others:
-        say(f"There is: {', '.join(others)} ({command_for('down', others[0])})")
+    place = place_of(name, state_root, run_root)
+    with locked(state_root, say):
+        node = state.joined(place)
+        is_member = IdentityFiles(place).kubeconfig.exists()
+        found = lifecycle.down(place, Progress(say), keep_data)
+    if not found:
+        say(f"There is no cluster {place.name}.")
+        if others := [other.name for other in state.places(place)]:
+            say(f"There is: {', '.join(others)} ({command_for('down', others[0])})")
+        return
+    say(f"Node {node.name} is down." if node else f"Cluster {place.name} is down.")
+    if keep_data:
+        say(f"Its data is kept: {command_for('up', place.name)} brings it back.")
+    elif node and is_member:
+        say(f"The cluster at {node.server} lists it until you run there: kubectl delete node {node.name}")

@@ -62,6 +62,6 @@ def _own_file(config: ClusterConfig) -> Path:
     from navarch.cluster import pki
     from navarch.host.files import write_atomically
 
-    path = config.state / "admin.kubeconfig"
+    path = config.layout.state / "admin.kubeconfig"
     write_atomically(path, yaml.safe_dump(pki.admin_kubeconfig(config), sort_keys=False))
     return path

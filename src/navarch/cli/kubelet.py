@@ -119,8 +119,8 @@ def command(
     from navarch.kubelet import credential_providers
     from navarch.kubelet.agent import KubeletAgent
     from navarch.kubelet.build import build
+    from navarch.kubelet.certificate_manager import CertificateManager
     from navarch.kubelet.cgroup_tree import CgroupTree
-    from navarch.kubelet.client_certificate import ClientCertificate
     from navarch.kubelet.context import KubeletConfig
     from navarch.machinery.clock import RealWorld
 
@@ -162,7 +162,7 @@ def command(
 
     def make() -> tuple[KubeletAgent, Callable[[], Awaitable[None]]]:
         client, world = HttpClient.from_kubeconfig(kubeconfig, "kubelet"), RealWorld()
-        renewed = ClientCertificate(shown, client, world, client.identify) if shown else None
+        renewed = [CertificateManager(shown, node_name, client, world, use=client.identify)] if shown else []
         return build(config, socket, client, world, serving, authority, shown, renewed), client.close
 
     run_until_stopped(lambda stop_event: run_agent(stop_event, make))

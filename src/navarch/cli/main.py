@@ -24,6 +24,11 @@ SECTIONS = {
         "image": "Load images into a cluster.",
         "why": "Say why a pod is where it is, or nowhere.",
     },
+    "More machines": {
+        "token": "Print the line with which another machine joins.",
+        "join": "Make this machine a node of a cluster elsewhere.",
+        "node": "Empty a node, or take it out of the cluster.",
+    },
     "Without a cluster": {
         "simulate": "Try things out: scheduling, and a control plane while things go wrong.",
         "envtest": "Print a folder of programs for an operator's tests.",
@@ -40,7 +45,7 @@ SECTIONS = {
     },
 }
 """Commands as help shows them: name -> line."""
-INTERNAL = ("controlplane", "node", "supervise")
+INTERNAL = ("agent", "controlplane", "supervise")
 """What `up` starts."""
 COMMANDS = (*(name for section in SECTIONS.values() for name in section), *INTERNAL)
 """The module is cli/<name with '-' as '_'>.py, and has a click command `command`."""

@@ -8,7 +8,7 @@ from typing import Any
 
 import click
 
-from navarch.cli.common import access, cluster_options, command_for, existing, output_option, printable
+from navarch.cli.common import access, cluster_options, command_for, nodes_here, output_option, printable
 
 
 @click.command("status")
@@ -25,18 +25,20 @@ def command(name: str, state_root: Path, run_root: Path, output: str) -> None:
     """
     import orjson
 
-    from navarch.cluster import lifecycle
+    from navarch.cluster import lifecycle, state
     from navarch.cluster.adminapi import AdminApi
 
     try:
-        config = existing(name, state_root, run_root)
-        told: dict[str, Any] = {"name": config.name, "apiPort": config.api_port}
-        told |= {"podCIDR": config.pod_cidr, "serviceCIDR": config.service_cidr}
-        parts = lifecycle.parts(config)
+        nodes = nodes_here(name, state_root, run_root)
+        first, config = nodes[0], state.load(nodes[0].layout)
+        told: dict[str, Any] = {"name": first.layout.name, "apiPort": first.api_port}
+        told |= {"podCIDR": ",".join(first.spec.pod_cidrs), "serviceCIDR": ",".join(first.spec.service_cidrs)}
+        parts = lifecycle.parts(nodes)
         try:
-            parts |= lifecycle.served(AdminApi.of(config))
-        except FileNotFoundError:  # an `up` was interrupted before it made certificates
-            parts["API server"] = "not there yet; `navarch up` goes on"
+            parts |= lifecycle.served(AdminApi.of(config) if config else AdminApi.of_node(first))
+        except FileNotFoundError:  # an `up` was interrupted before it made certificates, or the node was removed
+            removed = "not this machine's any more; `navarch down` clears what is left"
+            parts["API server"] = "not there yet; `navarch up` goes on" if config else removed
     except PermissionError:
         kubeconfig = access(name, state_root, run_root)
         told, parts = {"name": kubeconfig["current-context"]}, lifecycle.served(AdminApi(kubeconfig))

@@ -6,17 +6,25 @@ from pathlib import Path
 
 import click
 
-from navarch.cli.common import cluster_options, existing, needs_root
-from navarch.cluster import processes
+from navarch.cli.common import cluster_options, needs_root, number_option, place_of
+from navarch.cluster import processes, state
 
 
 @click.command("supervise")
 @cluster_options
-@click.option("--enter", is_flag=True, help="Go to the cluster's mount namespace first.")
-def command(name: str, state_root: Path, run_root: Path, enter: bool) -> None:
-    """Keep a cluster's processes running (used by `up`, in a mount namespace of its own)."""
+@number_option
+@click.option("--enter", is_flag=True, hidden=True, expose_value=False)  # units of format 1 have it
+def command(name: str, state_root: Path, run_root: Path, number: int) -> None:
+    """Keep a node's processes running, in a mount namespace of their own (used by `up` and `join`)."""
     needs_root("a cluster's supervisor")
-    config = existing(name, state_root, run_root)
-    if enter:
-        processes.enter(config)
-    processes.run_supervisor(config)
+    place = place_of(name, state_root, run_root)
+    node = next((each for each in state.nodes(place) if each.layout.number == number), None)
+    if node is None:
+        raise click.ClickException(f"there is no node {number} of cluster {place.name} on this machine")
+    if not (
+        node.layout.run / processes.CONFIGURED
+    ).exists():  # the machine has been restarted, perhaps with a newer Navarch
+        from navarch.cluster import lifecycle
+
+        lifecycle.resume(node, state.load(place))
+    processes.run_supervisor(node)

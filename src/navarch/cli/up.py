@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import ipaddress
 from pathlib import Path
 from typing import Any
 
@@ -11,77 +10,54 @@ from click.core import ParameterSource
 
 from navarch.cli.common import (
     command_for,
+    explained,
     feature_options,
+    judge_machine,
     kubernetes_version_option,
+    locked,
+    machine_options,
     named_cluster_options,
+    place_of,
     quiet_option,
 )
+from navarch.cli.parameters import BindAddress, Ranges
 from navarch.cluster import state
-from navarch.cluster.config import DEFAULT_NAME, ClusterConfig
-from navarch.cluster.state import Options
-
-
-class Range(click.ParamType[str]):
-    """An IPv4 range like 10.244.0.0/16."""
-
-    name = "CIDR"
-
-    def convert(self, value: str, param: click.Parameter | None, ctx: click.Context | None) -> str:
-        try:
-            network = ipaddress.IPv4Network(value)
-        except ValueError as error:
-            self.fail(str(error), param, ctx)
-        if not 12 <= network.prefixlen <= 24:
-            self.fail(f"{value} is too {'small' if network.prefixlen > 24 else 'large'}: /12 to /24", param, ctx)
-        return str(network)
-
-
-class Address(click.ParamType[str]):
-    """An IPv4 address of this machine, or 0.0.0.0."""
-
-    name = "ADDRESS"
-
-    def convert(self, value: str, param: click.Parameter | None, ctx: click.Context | None) -> str:
-        from navarch.host import hostname
-
-        own = ["127.0.0.1", "0.0.0.0", *hostname.addresses()]
-        if value not in own:
-            self.fail(f"{value} is no address of this machine: {', '.join(own)}", param, ctx)
-        return value
+from navarch.cluster.options import FAMILIES, Options
 
 
 @click.command("up")
 @named_cluster_options
+@click.option("--nodes", type=click.IntRange(1, 100), help="How many nodes this machine has. [default: 1]")
 @click.option(
     "--api-port", type=click.IntRange(1, 65535), help="Port of the API server. [default: 6443, or the next free]"
 )
 @click.option(
     "--bind-address",
-    type=Address(),
+    type=BindAddress(),
     help="Where the API server listens: 0.0.0.0 lets other machines in. [default: 127.0.0.1]",
 )
 @click.option(
-    "--pod-cidr", "pod_range", type=Range(), help="Addresses of pods. [default: 10.244.0.0/16, or a free one]"
+    "--ip-family",
+    type=click.Choice(list(FAMILIES)),
+    help="Addresses that pods and Services have. [default: those of the machine]",
+)
+@click.option(
+    "--pod-cidr",
+    "pod_cidrs",
+    type=Ranges(ipv6=(48, 64)),
+    help="Addresses of pods. [default: 10.244.0.0/16, or a free one]",
 )
 @click.option(
     "--service-cidr",
-    "service_range",
-    type=Range(),
+    "service_cidrs",
+    type=Ranges(ipv6=(64, 120)),
     help="Addresses of Services. [default: 10.96.0.0/16, or a free one]",
 )
-@click.option(
-    "--resolv-conf",
-    type=click.Path(exists=True, dir_okay=False, path_type=Path),
-    help="Whose name servers answer for names outside the cluster. [default: /etc/resolv.conf]",
-)
-@click.option(
-    "--cgroup-driver",
-    type=click.Choice(["cgroupfs", "systemd"]),
-    help="Who makes the cgroups of pods; systemd where it runs the machine and is to know of them. [default: cgroupfs]",
-)
+@click.option("--encrypted/--no-encrypted", help="Encrypt the pod network between nodes, with WireGuard.")
+@click.option("--hardened/--no-hardened", help="Follow the CIS benchmark: Pod Security `baseline`, seccomp, and more.")
+@machine_options
 @feature_options
 @kubernetes_version_option
-@click.option("--retain", is_flag=True, help="Keep what there is of a new cluster that does not come up.")
 @quiet_option
 @click.pass_context
 def command(
@@ -91,6 +67,7 @@ def command(
 
     \b
     navarch up                       the cluster `navarch`
+    navarch up --nodes 3             with three nodes; a running cluster gets the missing ones
     navarch up --name two            another beside it: own ports, ranges and context
     navarch up --api-port 7000       a running cluster moves there
 
@@ -100,32 +77,26 @@ def command(
     """
     from navarch.cluster import lifecycle
     from navarch.cluster.progress import Progress
-    from navarch.host.platform import MissingError
 
     say = (lambda _: None) if quiet else click.echo
-    name = name or DEFAULT_NAME
-    _judge_machine(ClusterConfig(name=name, state_root=state_root, run_root=run_root), quiet)
+    place = place_of(name, state_root, run_root)
+    judge_machine(place, quiet)
     given = {field: ctx.params[field] for field in Options.__dataclass_fields__ if _was_given(ctx, field)}
-    try:
-        with state.locked(state_root, lambda: say("Another `navarch up` or `down` is under way: waiting for it")):
-            config = lifecycle.ensure(name, state_root, run_root, Options(**given), Progress(say), retain)
-    except (MissingError, state.ClusterError) as error:
-        raise click.ClickException(str(error)) from None
-    say(f"Cluster {name} is up: pods {config.pod_cidr}, services {config.service_cidr}.")
-    say(f"Try: kubectl get nodes (or navarch kubectl get nodes); {command_for('down', name)} takes it away.")
+    with explained(), locked(state_root, say):
+        if node := state.joined(place):
+            from navarch.cluster import join
+
+            if given:
+                raise click.UsageError(f"this machine is only a node of {node.server}; give the options there")
+            join.start(node, Progress(say))
+            say(f"Node {node.name} of {node.server} is up.")
+            return
+        spec = lifecycle.ensure(place, Options(**given), Progress(say), retain).spec
+    say(
+        f"Cluster {place.name} is up: pods {' and '.join(spec.pod_cidrs)}, services {' and '.join(spec.service_cidrs)}."
+    )
+    say(f"Try: kubectl get nodes (or navarch kubectl get nodes); {command_for('down', place.name)} takes it away.")
 
 
 def _was_given(ctx: click.Context, field: str) -> bool:
     return ctx.get_parameter_source(field) not in (ParameterSource.DEFAULT, None)
-
-
-def _judge_machine(config: ClusterConfig, quiet: bool) -> None:
-    """Ends the command where the machine cannot run a node, with every reason and remedy; warns of the rest."""
-    from navarch.cluster import preflight
-
-    found = preflight.judge(preflight.look(config))
-    if hindrances := preflight.told(found):
-        raise click.ClickException(hindrances)
-    for finding in found:
-        if not quiet:
-            click.echo(f"  ! {finding.problem}; remedy: {finding.remedy}", err=True)

@@ -323,20 +323,23 @@ class InformerFactory:
     def __init__(self, client: Client, world: World) -> None:
         self._client = client
         self._world = world
-        self._informers: dict[tuple[Resource, str, str], Informer] = {}
+        self._informers: dict[tuple[Resource, str, str, str], Informer] = {}
         self._started = False
 
     def __getitem__(self, resource: Resource) -> Informer:
         return self.informer(resource)
 
-    def informer(self, resource: Resource, label_selector: str = "", field_selector: str = "") -> Informer:
-        key = (resource, label_selector, field_selector)
+    def informer(
+        self, resource: Resource, label_selector: str = "", field_selector: str = "", namespace: str = ""
+    ) -> Informer:
+        key = (resource, label_selector, field_selector, namespace)
         informer = self._informers.get(key)
         if informer is None:
             informer = Informer(
                 self._client,
                 resource,
                 self._world,
+                namespace=namespace,
                 label_selector=label_selector,
                 field_selector=field_selector,
             )
@@ -347,11 +350,11 @@ class InformerFactory:
 
     def find(self, resource: Resource) -> Informer | None:
         """The unfiltered informer of a resource, where one exists already."""
-        return self._informers.get((resource, "", ""))
+        return self._informers.get((resource, "", "", ""))
 
     def forget(self, resource: Resource) -> Informer | None:
         """Takes an informer out (its resource is no longer served); the caller stops it."""
-        return self._informers.pop((resource, "", ""), None)
+        return self._informers.pop((resource, "", "", ""), None)
 
     def start(self) -> None:
         self._started = True

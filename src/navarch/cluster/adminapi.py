@@ -15,6 +15,8 @@ import orjson
 from navarch.cluster import pki
 from navarch.cluster.config import ClusterConfig
 from navarch.machinery.types import Obj
+from navarch.node.config import NodeConfig
+from navarch.node.identity import IdentityFiles
 
 
 class AdminApi:
@@ -40,13 +42,29 @@ class AdminApi:
         self.server: str = cluster["server"]
 
     @staticmethod
-    def of(config: ClusterConfig) -> AdminApi:
+    def of(config: ClusterConfig, server: str = "") -> AdminApi:
         """Makes a client with the cluster's own files, which are root's. Raises PermissionError."""
-        return AdminApi(pki.admin_kubeconfig(config))
+        return AdminApi(pki.kubeconfig(config, pki.paths(config).admin, server))
+
+    @staticmethod
+    def of_node(node: NodeConfig) -> AdminApi:
+        """Makes a client with a node's identity, which is all that a machine has that joined. Raises OSError."""
+        files = IdentityFiles(node.layout)
+        return AdminApi(pki.kubeconfig_with(files.ca.read_bytes(), (files.client.read_bytes(), b""), node.server))
 
     def get(self, path: str) -> Any:
-        """The decoded JSON answer; raises OSError (which urllib's errors are)."""
-        with self._opener.open(self.server + path, timeout=5) as answer:
+        return self.request("GET", path, timeout=5)
+
+    def request(self, method: str, path: str, body: Obj | None = None, timeout: float = 30) -> Any:
+        """Returns the decoded JSON answer; a patch is a merge patch. Raises OSError, which urllib's errors are."""
+        headers = {
+            "Content-Type": "application/merge-patch+json" if method == "PATCH" else "application/json",
+            "User-Agent": "navarch",
+        }
+        request = urllib.request.Request(
+            self.server + path, orjson.dumps(body) if body else None, headers, method=method
+        )
+        with self._opener.open(request, timeout=timeout) as answer:
             data = answer.read()
         return orjson.loads(data) if data[:1] in b"{[" else data.decode()
 
@@ -57,7 +75,7 @@ class AdminApi:
 
     def nodes(self) -> dict[str, str]:
         """Node -> "" where it is ready, else why it is not. Raises OSError."""
-        return {node["metadata"]["name"]: _hindrance(node) for node in self.get("/api/v1/nodes")["items"]}
+        return {node["metadata"]["name"]: hindrance_of(node) for node in self.get("/api/v1/nodes")["items"]}
 
 
 def message_of(error: urllib.error.HTTPError) -> str:
@@ -68,7 +86,8 @@ def message_of(error: urllib.error.HTTPError) -> str:
     return body.decode(errors="replace").strip() or str(error)
 
 
-def _hindrance(node: Obj) -> str:
+def hindrance_of(node: Obj) -> str:
+    """Returns why a node is not ready; empty where it is."""
     conditions = (node.get("status") or {}).get("conditions") or []
     ready = next((c for c in conditions if c["type"] == "Ready"), None)
     if ready is None:

@@ -8,9 +8,8 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-import gc
 import logging
-from collections.abc import Awaitable, Callable, Coroutine
+from collections.abc import Awaitable, Callable, Coroutine, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Protocol
@@ -32,7 +31,7 @@ from navarch.store.interface import Store
 from navarch.store.memory import MemoryStore
 
 if TYPE_CHECKING:
-    from navarch.controllers.registry import Running
+    from navarch.controllers.registry import Entry, Running
     from navarch.scheduler.scheduler import Scheduler
 
 log = logging.getLogger(__name__)
@@ -74,8 +73,14 @@ class ApiProcess:
         return self.listener.port
 
     @staticmethod
-    async def start(serving: ServingConfig, config: ApiServerConfig, database: Path | None, world: World) -> ApiProcess:
-        """Returns when it is ready."""
+    async def start(
+        serving: ServingConfig,
+        config: ApiServerConfig,
+        database: Path | None,
+        world: World,
+        prepare: Callable[[ApiServer], Awaitable[None]] | None = None,
+    ) -> ApiProcess:
+        """Returns when it is ready. `prepare` is called before the first request is answered."""
         store = await open_store(database, world)
         server = ApiServer(store, world, config)
         # Listening first: a client that comes early waits until the caches are loaded instead of being refused.
@@ -94,6 +99,8 @@ class ApiProcess:
             error=wire_error,
         )
         await server.start()
+        if prepare:
+            await prepare(server)
         listener.handler = server.handle
         ready.set()
         return ApiProcess(server, store, listener)
@@ -160,18 +167,22 @@ class ControlPlane:
         controllers: bool = True,
         scheduler: bool = True,
         signing: tuple[bytes, bytes] | None = None,
+        more: Sequence[Entry] = (),
     ) -> None:
-        """`config` has the cluster's `pod_cidrs`; `signing` is the certificate and the key that sign others."""
+        """`config` has the cluster's `pod_cidrs`; `signing` is the certificate and the key that sign others; `more` are
+        controllers besides upstream's."""
         why.serve(self._server, self)
         async with (
             asyncio.TaskGroup() as group
         ):  # what holds up the one (a list that cannot be read) is not the other's
             if controllers:
-                group.create_task(self._start_controllers(config, root_ca, signing))
+                group.create_task(self._start_controllers(config, root_ca, signing, more))
             if scheduler:
                 group.create_task(self._start_scheduler())
 
-    async def _start_controllers(self, config: Any, root_ca: str, signing: tuple[bytes, bytes] | None) -> None:
+    async def _start_controllers(
+        self, config: Any, root_ca: str, signing: tuple[bytes, bytes] | None, more: Sequence[Entry]
+    ) -> None:
         from navarch.controllers import registry
 
         server = self._server
@@ -182,6 +193,7 @@ class ControlPlane:
             root_ca=root_ca,
             sign=server.tokens.issue_legacy,
             signing=signing,
+            more=more,
             features=server.core.features,
         )
         server.core.progress.components.add("controller-manager")
@@ -250,7 +262,7 @@ async def serve_standalone(
         say(f"API server ready at {address}; administrator: KUBECONFIG={alone.kubeconfig}")
         root_ca, signing = alone.pki.ca_cert.read_text(), alone.pki.authority()
         parts = plane.start(alone, root_ca, controllers=alone.controllers, scheduler=alone.scheduler, signing=signing)
-        if await _done_before(stop_event, parts):
+        if await done_before(stop_event, parts):
             if nodes:
                 await nodes.start()
             await stop_event.wait()
@@ -261,7 +273,7 @@ async def serve_standalone(
         await api.stop()
 
 
-async def _done_before(stop_event: asyncio.Event, work: Coroutine[Any, Any, None]) -> bool:
+async def done_before(stop_event: asyncio.Event, work: Coroutine[Any, Any, None]) -> bool:
     """Whether `work` is done before the event is set; it is cancelled where it is not."""
     working, stopping = asyncio.create_task(work), asyncio.create_task(stop_event.wait())
     try:
@@ -275,33 +287,3 @@ async def _done_before(stop_event: asyncio.Event, work: Coroutine[Any, Any, None
         return False
     finally:
         stopping.cancel()
-
-
-async def serve_cluster(
-    stop_event: asyncio.Event,
-    serving: ServingConfig,
-    config: ApiServerConfig,
-    database: Path | None,
-    cluster: Any,
-    places: pki.Paths,
-) -> None:
-    """The whole control plane of a cluster, until told to stop."""
-    world = RealWorld()
-    api = await ApiProcess.start(serving, config, database, world)
-    log.info("API server ready at port %d", api.port)
-    plane = ControlPlane(api.server)
-    try:
-        root_ca = places.ca_cert.read_text()
-        tls = TlsConfig(certificate=serving.certificate, key=serving.key)
-        ports = cluster.controller_manager_port, cluster.scheduler_port
-        manager, scheduler = (Serving("0.0.0.0", port, tls) for port in ports)
-        await plane.serve(manager, scheduler, root_ca.encode())
-        if not await _done_before(stop_event, plane.start(cluster, root_ca, signing=places.authority())):
-            return
-        gc.collect()
-        gc.freeze()
-        log.info("controllers and scheduler run")
-        await stop_event.wait()
-    finally:
-        await plane.stop()
-        await api.stop()

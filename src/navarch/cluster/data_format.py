@@ -15,10 +15,29 @@ from typing import Any
 from navarch import __version__
 from navarch.host.files import write_atomically
 
-CURRENT = 1
+CURRENT = 2
 FILE = "format.json"
 DATABASE = "store.db"
-MIGRATIONS: Mapping[int, Callable[[Path], None]] = {}
+
+
+def _separate_nodes(folder: Path) -> None:
+    """In format 2 a node has one identity, in a folder of its own, and the administrator is a bound group. The certificates that
+    change are removed here, and made at the next start. `state.py` reads cluster.json in both forms."""
+    if (folder / "cluster.json").exists():
+        for name in (
+            "admin",
+            "apiserver",
+            "apiserver-kubelet-client",
+            "node",
+            "kubelet",
+            "kube-proxy",
+            "local-volumes",
+        ):
+            for ending in ("crt", "key"):
+                (folder / "pki" / f"{name}.{ending}").unlink(missing_ok=True)
+
+
+MIGRATIONS: Mapping[int, Callable[[Path], None]] = {1: _separate_nodes}
 """Format -> brings a folder from it to the next one. After a crash a step runs again, on what it has changed already."""
 
 
@@ -66,7 +85,9 @@ def _migrate(folder: Path, number: int) -> None:
                 MIGRATIONS[step](folder)
                 _note(folder, step + 1)
     except ClosedError as error:
-        raise FormatError(f"{error}; end that first: the data has to change to format {CURRENT}") from None
+        raise FormatError(
+            f"{error}; end that first (`navarch down --keep-data` does): the data has to change to format {CURRENT}"
+        ) from None
 
 
 def _note(folder: Path, number: int) -> None:

@@ -10,9 +10,10 @@ from typing import Any, NamedTuple
 
 import yaml
 
-from navarch.cluster.config import DEFAULT_NAME, ClusterConfig
+from navarch.cluster.config import ClusterConfig
 from navarch.host.files import write_atomically
 from navarch.machinery.types import Obj
+from navarch.node.layout import DEFAULT_NAME
 
 SECTIONS = ("clusters", "users", "contexts")
 PREVIOUS = "navarch/previous-context"

@@ -4,115 +4,193 @@ from __future__ import annotations
 
 import contextlib
 import time
-from collections.abc import Callable
-from pathlib import Path
-from typing import Any
+from collections.abc import Callable, Generator, Sequence
+from concurrent.futures import ThreadPoolExecutor
 
-from navarch.cluster import kubeconfig, node_paths, pki, preload, processes, runtime, state, teardown
-from navarch.cluster.adminapi import AdminApi
+from navarch.cluster import kubeconfig, listen_address, local_nodes, options, pki, processes, state
+from navarch.cluster.adminapi import AdminApi, hindrance_of
 from navarch.cluster.config import ClusterConfig
+from navarch.cluster.errors import ClusterError
 from navarch.cluster.progress import Progress, Step
-from navarch.cluster.state import ClusterError
 from navarch.host import ports
 from navarch.host.files import private_folder
 from navarch.images.debian import PackageError
 from navarch.kubelet.volumes.folders import remove_all
+from navarch.node import config as node_config
+from navarch.node import node_paths, preload, runtime, teardown
+from navarch.node.config import NodeConfig
+from navarch.node.layout import MachineLayout
 
 READY_SECONDS = 600.0
 """How long a part may take to come up while it lives: machines may be slow, and their disks cold."""
 STARTS = 5
 """So often a part is started; one that died each time is given up."""
+CONTROL_PLANE_ROLE = "node-role.kubernetes.io/control-plane"
 
 
-def ensure(
-    name: str, state_root: Path, run_root: Path, options: state.Options, progress: Progress, retain: bool = False
-) -> ClusterConfig:
+def ensure(place: MachineLayout, asked: options.Options, progress: Progress, retain: bool = False) -> ClusterConfig:
     """Brings the cluster up as asked. One that is new and does not come up is taken away again, unless `retain`ed.
 
     Raises ClusterError."""
-    config = state.load(name, state_root, run_root)
+    config = state.load(place)
     if config is None:
-        if left := state.bereft(name, state_root, run_root):
-            down(left, progress)
-        config = state.create(name, state_root, run_root, options)
-        try:
+        if state.bereft(place):
+            down(place, progress)
+        config = options.created(place, asked)
+        with removed_on_failure(place, retain):
+            state.save(config)
             up(config, progress)
-        except (Exception, KeyboardInterrupt) as error:
-            if retain:
-                left = f"What there is of it was kept; its logs are in {config.logs}"
-            else:
-                down(config, Progress())
-                left = "Nothing of it was kept (--retain keeps what there is, for a look)"
-            if isinstance(error, ClusterError | KeyboardInterrupt):
-                raise ClusterError(f"{error or 'Interrupted'}\n{left}") from None
-            raise
         return config
-    wanted = state.changed(config, options)
-    if wanted != config:
-        state.save(wanted)
+    wanted = options.changed(config, asked)
+    state.save(wanted)
+    if changes := options.differences(config, wanted):
         with progress.step("changed options") as step:
-            step.notes += [f"{field} {value}" for field, value in _differences(config, wanted)]
-            for part in (processes.NODE, processes.CONTROL_PLANE):  # the supervisor starts them anew
-                if process := processes.process(config, part):
-                    process.stop(20.0)
+            for field, value in changes.items():
+                step.notes.append(f"{field.replace('_', '-')} {','.join(value) if isinstance(value, tuple) else value}")
+            processes.restart(config.layout, processes.CONTROL_PLANE)
     up(wanted, progress)
     return wanted
 
 
-def _differences(old: ClusterConfig, new: ClusterConfig) -> list[tuple[str, Any]]:
-    fields = ClusterConfig.__dataclass_fields__
-    return [(name.replace("_", "-"), value) for name in fields if (value := getattr(new, name)) != getattr(old, name)]
+@contextlib.contextmanager
+def removed_on_failure(place: MachineLayout, retain: bool) -> Generator[None]:
+    try:
+        yield
+    except (Exception, KeyboardInterrupt) as error:
+        if retain:
+            left = f"What there is of it was kept; its logs are in {place.logs}"
+        else:
+            down(place, Progress())
+            left = "Nothing of it was kept (--retain keeps what there is, for a look)"
+        if isinstance(error, ClusterError | KeyboardInterrupt):
+            raise ClusterError(f"{str(error) or 'Interrupted'}\n{left}") from None
+        raise
 
 
 def up(config: ClusterConfig, progress: Progress) -> None:
     """Brings the cluster up, or what is missing of it; changes nothing of one that runs."""
-    _judge_ports(config)
-    for folder in (config.state, config.run):
-        private_folder(folder)
-    state.note_running(config)
-    with progress.step("sandbox image", "a package source (apt-get download catatonit)"):
-        try:
-            preload.archive(config, "pause", runtime.PAUSE_IMAGE)
-        except PackageError as error:
-            raise ClusterError(
-                f"the sandbox image cannot be built: {error}\ninstall catatonit, or mend the package source: apt-get install catatonit"
-            ) from None
+    layout, nodes = config.layout, config.nodes
+    _judge_ports(layout, processes.CONTROL_PLANE, {"API server": config.api_port}, config.bind_address)
+    prepare_machine(layout, progress)
     with progress.step("certificates and configuration"):
         pki.ensure(config)
-        runtime.write_configuration(config)
+        for node in nodes:
+            configure(node)
     with progress.step("control plane ready") as step:
-        processes.start_supervisor(config)
+        for node in nodes:
+            if node.behind:
+                local_nodes.connect(config, node.layout.number)
+            processes.start_supervisor(node.layout)
         api = AdminApi.of(config)
-        wait_until_ready(lambda: _server_hindrance(api), config, step, processes.CONTROL_PLANE)
-    with progress.step("node ready") as step:
-        wait_until_ready(lambda: _node_hindrance(api), config, step, processes.CONTAINERD, processes.NODE)
-    with progress.step("images for a start", "an image registry, or packages to build images from") as step:
-        step.notes.append(_example_images(config))
+        wait_until_ready(
+            lambda: "" if api.ready() else "the API server to answer", layout, step, processes.CONTROL_PLANE
+        )
+    wait_for_nodes(nodes, api, progress)
+    with contextlib.suppress(OSError):  # it only fills the column ROLES
+        api.request("PATCH", f"/api/v1/nodes/{config.node_name}", {"metadata": {"labels": {CONTROL_PLANE_ROLE: ""}}})
+    load_images(nodes, progress)
     with progress.step("kubeconfig") as step:
         path = kubeconfig.add_to_user_file(config, pki.admin_kubeconfig(config))
         step.notes.append(f"context {kubeconfig.context_name(config)} in {path}")
 
 
-def down(config: ClusterConfig, progress: Progress, keep_data: bool = False) -> None:
-    """Takes everything of the cluster off the machine; with `keep_data` all but its state, which `up` resumes."""
-    with progress.step("processes and containers ended", "containers to end"):
-        teardown.stop_processes(config)
+def prepare_machine(layout: MachineLayout, progress: Progress) -> None:
+    """Makes sure of what any node needs before it starts: its ports, and the sandbox image. Raises ClusterError."""
+    _judge_ports(layout, processes.NODE, dict(layout.node_ports), ports.ANY)
+    with progress.step("sandbox image", "a package source (apt-get download catatonit)"):
+        try:
+            preload.archive(layout, "pause", runtime.PAUSE_IMAGE)
+        except PackageError as error:
+            raise ClusterError(
+                f"the sandbox image cannot be built: {error}\ninstall catatonit, or mend the package source: apt-get install catatonit"
+            ) from None
+
+
+def configure(node: NodeConfig) -> None:
+    """Writes the files that a node's processes read. One that runs by another configuration starts anew."""
+    for folder in (node.layout.state, node.layout.run):
+        private_folder(folder)
+    runtime.write_configuration(node.layout)
+    (node.layout.run / processes.CONFIGURED).touch()
+    with contextlib.suppress(OSError):
+        if node_config.load(node.layout) == node:
+            return
+    node_config.save(node)
+    processes.restart(node.layout, processes.NODE)
+
+
+def resume(node: NodeConfig, config: ClusterConfig | None) -> None:
+    """Makes again what a restart of the machine has taken of a node. `config` is its cluster, where that is on this machine."""
+    if config and node.behind:
+        local_nodes.connect(config, node.layout.number)
+    elif config:
+        state.save(config)
+        pki.ensure(config)
+    configure(node)
+
+
+def wait_for_nodes(nodes: Sequence[NodeConfig], api: AdminApi, progress: Progress) -> None:
+    with progress.step("node ready" if len(nodes) == 1 else f"{len(nodes)} nodes ready") as step:
+        for node in nodes:
+            parts = processes.CONTAINERD, processes.NODE
+            wait_until_ready(lambda node=node: _node_hindrance(api, node), node.layout, step, *parts)
+
+
+def load_images(nodes: Sequence[NodeConfig], progress: Progress) -> None:
+    """Makes sure that `nginx` and `busybox` can be run, and that a new local node has what was loaded into the first."""
+    with progress.step("images for a start", "an image registry, or packages to build images from") as step:
+        layouts = [node.layout for node in nodes]
+        step.notes.append(_example_images(layouts))
+        for layout in layouts[1:]:
+            try:
+                preload.copy_loaded(layouts[0], layout)
+            except RuntimeError as error:
+                step.notes.append(f"node {layout.number} lacks images that were loaded before it came ({error})")
+
+
+def down(place: MachineLayout, progress: Progress, keep_data: bool = False) -> bool:
+    """Takes everything of a cluster off the machine; with `keep_data` all but its state, which `up` resumes. Returns whether
+    there was any."""
+    config = state.load(place) or state.bereft(place)
+    nodes = config.nodes if config else state.nodes(place)
+    if not nodes:
+        return False
+    with progress.step("processes and containers ended", "containers to end"), ThreadPoolExecutor() as threads:
+        list(threads.map(processes.stop_all, (node.layout for node in nodes[1:])))
+        processes.stop_all(nodes[0].layout)
     with progress.step("network, cgroups and files removed"):
-        teardown.remove_network(config)
-        teardown.remove_cgroups(config)
-        node_paths.hide_on_machine(config)
-        remove_all(config.run)
-        if not keep_data:
-            kubeconfig.remove_from_user_file(config)
-            remove_all(config.state)
+        if config:
+            listen_address.release_address(config)
+            if not keep_data:
+                kubeconfig.remove_from_user_file(config)
+        for node in reversed(nodes):
+            remove_stopped(node, keep_data)
+    return True
 
 
-def parts(config: ClusterConfig) -> dict[str, str]:
+def remove_stopped(node: NodeConfig, keep_data: bool = False) -> None:
+    """Removes the network, cgroups and files of a node whose processes have ended."""
+    layout = node.layout
+    if layout.is_local_node:
+        local_nodes.disconnect(layout)
+    else:
+        teardown.remove_network(node)
+        node_paths.hide_on_machine(layout)
+    teardown.remove_cgroups(layout)
+    remove_all(layout.run)
+    if not keep_data:
+        remove_all(layout.state)
+
+
+def parts(nodes: Sequence[NodeConfig]) -> dict[str, str]:
     """Process of the cluster -> how it is, in words."""
     found: dict[str, str] = {}
-    for name in (processes.SUPERVISOR, processes.CONTAINERD, processes.CONTROL_PLANE, processes.NODE):
-        process = processes.process(config, name)
-        found[name] = f"running (pid {process.pid})" if process else "not running"
+    for node in nodes:
+        for name in (processes.SUPERVISOR, *processes.parts_of(node.layout)):
+            process = processes.process(node.layout, name)
+            found[f"{node.name}: {name}" if node.behind else name] = (
+                f"running (pid {process.pid})" if process else "not running"
+            )
     return found
 
 
@@ -125,55 +203,48 @@ def served(api: AdminApi) -> dict[str, str]:
     return found
 
 
-def _judge_ports(config: ClusterConfig) -> None:
+def _judge_ports(layout: MachineLayout, part: str, wanted: dict[str, int], address: str) -> None:
     """Raises ClusterError where somebody else has a port of a part that is to start."""
-    parts = {processes.NODE: (config.node_ports, ports.ANY)}
-    parts[processes.CONTROL_PLANE] = ({"API server": config.api_port}, config.bind_address)
-    for part, (wanted, address) in parts.items():
-        if processes.process(config, part):
-            continue
-        for what, port in wanted.items():
-            if not ports.is_free(port, address):
-                remedy = " or choose another: --api-port PORT" if part == processes.CONTROL_PLANE else ""
-                raise ClusterError(
-                    f"port {port}, which is that of cluster {config.name}'s {what}, is taken by {ports.holder(port)}; end that{remedy}"
-                )
+    for what, port in wanted.items():
+        if not ports.is_free(port, address) and not processes.process(layout, part):
+            remedy = " or choose another: --api-port PORT" if part == processes.CONTROL_PLANE else ""
+            raise ClusterError(
+                f"port {port}, which is that of cluster {layout.name}'s {what}, is taken by {ports.holder(port)}; end that{remedy}"
+            )
 
 
-def _server_hindrance(api: AdminApi) -> str:
-    return "" if api.ready() else "the API server to answer"
-
-
-def _node_hindrance(api: AdminApi) -> str:
+def _node_hindrance(api: AdminApi, node: NodeConfig) -> str:
+    if not processes.has_started(node.layout):  # what the API says may be from before a restart
+        last_words = processes.log_tail(node.layout, processes.NODE, 1)
+        return f"node {node.name} to start" + (f"; its log ends: {last_words}" if last_words else "")
     try:
-        nodes = api.nodes()
+        hindrance = hindrance_of(api.get(f"/api/v1/nodes/{node.name}"))
     except OSError as error:
         return f"the API server to answer ({error})"
-    if not nodes:
-        return "the kubelet to register the node"
-    return next((f"node {name}: {hindrance}" for name, hindrance in nodes.items() if hindrance), "")
+    return hindrance and f"node {node.name}: {hindrance}"
 
 
-def _example_images(config: ClusterConfig) -> str:
-    """Makes sure that `nginx` and `busybox` can be run; says where they come from."""
+def _example_images(layouts: Sequence[MachineLayout]) -> str:
+    """Loads what no registry has; says where the images come from."""
+    first = layouts[0]
     missing = {
         recipe: name
         for recipe, name in preload.EXAMPLE_IMAGES.items()
-        if not any(known.endswith(f"/{name}") for known in preload.loaded(config))
+        if not any(known.endswith(f"/{name}") for known in preload.loaded(first))
     }
     if not missing:
         return "nginx and busybox are loaded (built from this distribution's packages)"
-    if preload.registry_reachable(config):
+    if preload.registry_reachable(first):
         return "nginx and busybox come from the image registry, which can be reached"
     try:
         for recipe, name in missing.items():
-            preload.load(config, preload.archive(config, recipe, name))
+            preload.load_into_all(layouts, preload.archive(first, recipe, name))
     except (PackageError, RuntimeError) as error:  # the cluster does without them
         return f"no image registry can be reached, and building images failed ({error}); use `navarch image load FILE`"
     return "no image registry can be reached: nginx and busybox were built from this distribution's packages"
 
 
-def wait_until_ready(hindrance: Callable[[], str], config: ClusterConfig, step: Step, *parts: str) -> None:
+def wait_until_ready(hindrance: Callable[[], str], layout: MachineLayout, step: Step, *parts: str) -> None:
     """Returns when nothing hinders `parts`, the last of which is what is waited for. Raises ClusterError once one keeps
     dying, or nobody is there to start them."""
     started, delay = time.monotonic(), 0.02
@@ -182,17 +253,17 @@ def wait_until_ready(hindrance: Callable[[], str], config: ClusterConfig, step: 
         step.waits_for = waits_for
         for part, starts in seen.items():
             with contextlib.suppress(FileNotFoundError):
-                starts.add((config.run / f"{part}.pid").read_text())
+                starts.add((layout.run / f"{part}.pid").read_text())
             if len(starts) > STARTS:
-                raise _failure(config, part, f"died {STARTS} times", waits_for)
-        if not processes.is_supervised(config):
-            raise _failure(config, processes.SUPERVISOR, "is not there any more", waits_for)
+                raise _failure(layout, part, f"died {STARTS} times", waits_for)
+        if not processes.is_supervised(layout):
+            raise _failure(layout, processes.SUPERVISOR, "is not there any more", waits_for)
         if time.monotonic() - started > READY_SECONDS:
-            raise _failure(config, parts[-1], f"did not become ready in {READY_SECONDS:.0f} s", waits_for)
+            raise _failure(layout, parts[-1], f"did not become ready in {READY_SECONDS:.0f} s", waits_for)
         time.sleep(delay)
-        delay = min(delay * 1.5, 0.25)
+        delay = min(delay * 1.5, 0.1)
 
 
-def _failure(config: ClusterConfig, part: str, what: str, waited_for: str) -> ClusterError:
-    tail = processes.log_tail(config, part)
+def _failure(layout: MachineLayout, part: str, what: str, waited_for: str) -> ClusterError:
+    tail = processes.log_tail(layout, part)
     return ClusterError(f"the {part} {what} (waited for {waited_for}); its log ends:\n{tail}")

@@ -7,34 +7,38 @@ address, the last of the pod range, on its loopback device.
 from __future__ import annotations
 
 import ipaddress
-import subprocess
+from contextlib import suppress
 
 from navarch.cluster.config import LOOPBACK, ClusterConfig
-from navarch.host import hostname
-from navarch.host.platform import program
 from navarch.host.ports import ANY
+from navarch.kernel import iproute
+
+EVERYWHERE = {4: ANY, 6: "::"}
 
 
 def addresses(config: ClusterConfig) -> list[str]:
     """Returns what the server binds to."""
     if config.bind_address == ANY:
-        return [ANY]
+        return [EVERYWHERE[family] for family in sorted({4, *config.spec.families})]
     return list(dict.fromkeys([LOOPBACK, config.bind_address, config.api_address]))
 
 
 def advertised(config: ClusterConfig) -> str:
     """The endpoint of the Service `kubernetes`: what others reach where there may be others."""
-    if config.bind_address == ANY:
-        return hostname.node_ip()
-    return config.api_address if ipaddress.ip_address(config.bind_address).is_loopback else config.bind_address
+    found = ipaddress.ip_address(config.nodes[0].addresses()[0] if config.bind_address == ANY else config.bind_address)
+    return config.api_address if found.is_loopback or found.version != config.spec.families[0] else str(found)
 
 
 def hold_address(config: ClusterConfig) -> None:
-    """Gives the machine the address for pods."""
-    words = ["address", "replace", f"{config.api_address}/32", "dev", "lo", "scope", "host"]
-    subprocess.run([program("ip"), *words], check=True)
+    """Gives the machine the address for pods. It is never the source of the machine's own connections."""
+    unused = ("scope", "host") if config.spec.families[0] == 4 else ("nodad", "preferred_lft", "0")
+    iproute.run("address", "replace", _alone(config), "dev", "lo", *unused)
 
 
 def release_address(config: ClusterConfig) -> None:
-    words = ["address", "delete", f"{config.api_address}/32", "dev", "lo"]
-    subprocess.run([program("ip"), *words], capture_output=True, check=False)
+    with suppress(iproute.IpError):
+        iproute.run("address", "delete", _alone(config), "dev", "lo")
+
+
+def _alone(config: ClusterConfig) -> str:
+    return str(ipaddress.ip_network(config.api_address))

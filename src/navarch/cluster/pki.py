@@ -4,19 +4,26 @@ from __future__ import annotations
 
 import base64
 import datetime
+import ipaddress
+import json
 from collections.abc import Sequence
 from dataclasses import dataclass
 from functools import cached_property
 from pathlib import Path
 
 from navarch.cluster.certificates import Authority, new_key_pem
-from navarch.cluster.config import ClusterConfig
+from navarch.cluster.config import LOOPBACK, ClusterConfig
 from navarch.host import hostname
-from navarch.host.files import write_atomically
+from navarch.host.files import exclusively, write_atomically, write_if_changed
 from navarch.machinery.types import Obj
+from navarch.node import identity
+from navarch.node.config import NodeConfig
+from navarch.node.identity import IdentityFiles
 
 FRONT_PROXY = "front-proxy-client"
-LOCAL_VOLUMES = "navarch:local-volumes"
+KUBELET_CLIENT = "kube-apiserver-kubelet-client"
+ADMINISTRATORS = "navarch:cluster-admins"
+"""A group that has its rights by a binding, so that they can be taken away."""
 RENEW_BEFORE = datetime.timedelta(days=30)
 
 
@@ -62,29 +69,15 @@ class Paths:
     def admin(self) -> Pair:
         return self.pair("admin")
 
-    @cached_property
-    def node(self) -> Pair:
-        """The kubelet's (and the node's proxy's and DNS's) client certificate."""
-        return self.pair("node")
-
-    @cached_property
-    def kubelet(self) -> Pair:
-        """The kubelet's serving certificate."""
-        return self.pair("kubelet")
+    @property
+    def break_glass(self) -> Path:
+        """A kubeconfig of the group system:masters, which passes every authorizer: for when the administrators' binding is lost."""
+        return self.directory / "super-admin.kubeconfig"
 
     @cached_property
     def kubelet_client(self) -> Pair:
         """The API server's client certificate for kubelets."""
         return self.pair("apiserver-kubelet-client")
-
-    @cached_property
-    def proxy(self) -> Pair:
-        return self.pair("kube-proxy")
-
-    @cached_property
-    def volumes(self) -> Pair:
-        """The identity of whoever makes the node's volumes."""
-        return self.pair("local-volumes")
 
 
 def paths(config: ClusterConfig) -> Paths:
@@ -93,23 +86,31 @@ def paths(config: ClusterConfig) -> Paths:
 
 def ensure(config: ClusterConfig) -> Paths:
     """Makes what is missing, runs out soon, or names other addresses than the machine now has."""
-    pki_paths = paths(config)
-    signer = _Signer(pki_paths.ca_cert, pki_paths.ca_key, "kubernetes")
-    name = hostname.node_name()
-    own = hostname.addresses()
-    names = ["kubernetes", "kubernetes.default", "kubernetes.default.svc", "localhost", name]
-    names.append(f"kubernetes.default.svc.{config.dns_domain}")
-    signer.server(
-        pki_paths.apiserver, "kube-apiserver", names, ["127.0.0.1", config.api_service_ip, config.api_address, *own]
-    )
-    signer.server(pki_paths.kubelet, f"system:node:{name}", [name], ["127.0.0.1", *own])
-    signer.client(pki_paths.admin, "kubernetes-admin", "system:masters")
-    signer.client(pki_paths.node, f"system:node:{name}", "system:nodes")
-    signer.client(pki_paths.kubelet_client, "kube-apiserver-kubelet-client", "system:masters")
-    signer.client(pki_paths.proxy, "system:kube-proxy")
-    signer.client(pki_paths.volumes, LOCAL_VOLUMES)
-    _common(pki_paths)
+    pki_paths, spec = paths(config), config.spec
+    names = ["kubernetes", "kubernetes.default", "kubernetes.default.svc", f"kubernetes.default.svc.{spec.dns_domain}"]
+    names += ["localhost", config.node_name, *config.api_names]
+    names += [LOOPBACK, spec.api_service_ip, config.api_address, *hostname.addresses()]
+    config.pki.mkdir(parents=True, exist_ok=True)
+    with exclusively(config.pki):
+        signer = _Signer(pki_paths.ca_cert, pki_paths.ca_key, "kubernetes")
+        signer.server(pki_paths.apiserver, "kube-apiserver", names, with_authority=True)
+        signer.client(pki_paths.admin, "kubernetes-admin", ADMINISTRATORS)
+        signer.client(pki_paths.kubelet_client, KUBELET_CLIENT)
+        signer.client(master := pki_paths.pair("super-admin"), "kubernetes-super-admin", "system:masters")
+        write_if_changed(pki_paths.break_glass, json.dumps(kubeconfig(config, master), indent=2).encode())
+        for node in config.nodes:
+            _node_identity(signer, node, pki_paths.ca_cert.read_bytes())
+        _common(pki_paths)
     return pki_paths
+
+
+def _node_identity(signer: _Signer, node: NodeConfig, ca: bytes) -> None:
+    """Gives a node of this machine what another gets by joining. From then on it renews them itself, long before they are due here."""
+    files, user = IdentityFiles(node.layout), identity.user(node.name)
+    signer.client(Pair(files.client, files.client), user, identity.GROUP)
+    if not _good(serving := Pair(files.serving, files.serving), set()):
+        signer.server(serving, user, [node.name, *node.addresses()], identity.GROUP)
+    files.write_kubeconfig(node.server, ca)
 
 
 def ensure_alone(directory: Path) -> Paths:
@@ -117,7 +118,7 @@ def ensure_alone(directory: Path) -> Paths:
     pki_paths = Paths(directory)
     signer = _Signer(pki_paths.ca_cert, pki_paths.ca_key, "kubernetes")
     names = ["kubernetes", "kubernetes.default", "kubernetes.default.svc", "localhost"]
-    signer.server(pki_paths.apiserver, "kube-apiserver", names, ["127.0.0.1", "::1", *hostname.addresses()])
+    signer.server(pki_paths.apiserver, "kube-apiserver", [*names, "127.0.0.1", "::1", *hostname.addresses()])
     signer.client(pki_paths.admin, "kubernetes-admin", "system:masters")
     _common(pki_paths)
     return pki_paths
@@ -174,9 +175,15 @@ class _Signer:
     def _authority(self) -> Authority:
         return Authority(self._certificate.read_bytes(), self._key.read_bytes())
 
-    def server(self, pair: Pair, common_name: str, names: Sequence[str], addresses: Sequence[str]) -> None:
-        if not _good(pair, {*names, *addresses}):
-            _keep(pair, self._authority.server(common_name, names, addresses, "system:nodes"))
+    def server(
+        self, pair: Pair, common_name: str, hosts: Sequence[str], group: str = "", with_authority: bool = False
+    ) -> None:
+        """`hosts` are names and addresses. `with_authority`: the server shows that, too, for machines that join."""
+        if not _good(pair, set(hosts)):
+            addresses = [host for host in hosts if _is_address(host)]
+            names = [host for host in hosts if host not in addresses]
+            certificate, key = self._authority.server(common_name, names, addresses, group)
+            _keep(pair, (certificate + self._authority.pem * with_authority, key))
 
     def client(self, pair: Pair, common_name: str, *groups: str) -> None:
         if not _good(pair, set()):
@@ -185,8 +192,19 @@ class _Signer:
 
 def _keep(pair: Pair, made: tuple[bytes, bytes]) -> None:
     certificate, key = made
-    write_atomically(pair.key, key)
-    write_atomically(pair.cert, certificate, 0o644)
+    if pair.cert == pair.key:
+        write_atomically(pair.cert, certificate + key)
+    else:
+        pair.cert.unlink(missing_ok=True)  # after a crash here both are made anew
+        write_atomically(pair.key, key)
+        write_atomically(pair.cert, certificate)
+
+
+def _is_address(host: str) -> bool:
+    try:
+        return bool(ipaddress.ip_address(host).version)
+    except ValueError:
+        return False
 
 
 def _good(pair: Pair, wanted: set[str]) -> bool:
@@ -198,7 +216,12 @@ def _good(pair: Pair, wanted: set[str]) -> bool:
     certificate = x509.load_pem_x509_certificate(pair.cert.read_bytes())
     if certificate.not_valid_after_utc - RENEW_BEFORE < datetime.datetime.now(datetime.UTC):
         return False
-    if not wanted:
-        return True
-    names = certificate.extensions.get_extension_for_class(x509.SubjectAlternativeName).value
-    return wanted <= {str(n.value) for n in names}
+    return not wanted or wanted <= names_in(pair.cert)
+
+
+def names_in(file: Path) -> frozenset[str]:
+    """Returns the names and addresses that a server's certificate is for."""
+    from cryptography import x509
+
+    extensions = x509.load_pem_x509_certificate(file.read_bytes()).extensions
+    return frozenset(str(name.value) for name in extensions.get_extension_for_class(x509.SubjectAlternativeName).value)

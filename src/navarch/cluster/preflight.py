@@ -18,9 +18,9 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import NamedTuple
 
-from navarch.cluster import firewall
-from navarch.cluster.config import ClusterConfig
 from navarch.host.platform import SEARCH_PATH, missing_packages
+from navarch.node import firewall
+from navarch.node.layout import MachineLayout
 
 CAPABILITIES = {0: "CHOWN", 1: "DAC_OVERRIDE", 12: "NET_ADMIN", 13: "NET_RAW", 18: "SYS_CHROOT", 21: "SYS_ADMIN"}
 """Bit -> capability that containers cannot be made without."""
@@ -236,7 +236,7 @@ def with_sudo(*words: str) -> str:
     return shlex.join(("sudo", os.path.abspath(program), *(words or sys.argv[1:])))
 
 
-def look(config: ClusterConfig) -> Machine:
+def look(layout: MachineLayout) -> Machine:
     """The facts of this machine, for a cluster there; changes nothing. Takes some 0.1 s."""
     if platform.system() != "Linux" or os.geteuid() != 0:
         root = os.name == "posix" and os.geteuid() == 0
@@ -246,7 +246,7 @@ def look(config: ClusterConfig) -> Machine:
     able = not any(_capabilities(Machine(capabilities=int(capabilities or "0", 16)))) and not missing
     memory = Path("/proc/meminfo")
     controllers, writable = _cgroup_facts()
-    place = next(path for path in (config.state_root, *config.state_root.parents) if path.exists())
+    place = next(path for path in (layout.state_root, *layout.state_root.parents) if path.exists())
     disk = os.statvfs(place)
     return Machine(
         kernel=platform.release(),
@@ -257,7 +257,7 @@ def look(config: ClusterConfig) -> Machine:
         cgroup_writable=writable,
         trials=_failed_trials(place) if able else {},
         forwarding=_can_forward(),
-        state_root=str(config.state_root),
+        state_root=str(layout.state_root),
         free_bytes=disk.f_bavail * disk.f_frsize,
         free_share=min(disk.f_bavail / max(disk.f_blocks, 1), disk.f_favail / disk.f_files if disk.f_files else 1.0),
         memory=int(_field(memory, "MemTotal").split()[0]) << 10,
@@ -340,7 +340,7 @@ def dropping_chains(listed: str) -> Iterator[str]:
 
 def main() -> None:
     """Judges the machine for `script/setup`, before it installs anything: Python alone must do."""
-    if hindrances := told(judge(replace(look(ClusterConfig()), missing_packages=()))):
+    if hindrances := told(judge(replace(look(MachineLayout()), missing_packages=()))):
         sys.exit(hindrances)
 
 

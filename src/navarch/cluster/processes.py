@@ -4,60 +4,87 @@ from __future__ import annotations
 
 import os
 import re
+import socket
 import subprocess
 import sys
 from collections.abc import Mapping
 from pathlib import Path
 
-from navarch.cluster import node_paths, runtime, systemd
-from navarch.cluster.config import ClusterConfig
-from navarch.host.files import private_folder
+from navarch.cluster import state, systemd
 from navarch.host.platform import SEARCH_PATH, hybrid_cgroup_mount, program
 from navarch.host.supervisor import Child, Process, supervise
+from navarch.kernel import namespaces
+from navarch.node import node_paths, runtime
+from navarch.node.config import STARTED, NodeConfig
+from navarch.node.layout import MachineLayout
+from navarch.node.spec import ClusterSpec
 
 CONTAINERD, CONTROL_PLANE, NODE, SUPERVISOR = "containerd", "control-plane", "node", "supervisor"
+CONFIGURED = "configured"
+"""The file beside the pid files which says that the node was prepared since the machine started."""
 
 
-def navarch_command(config: ClusterConfig, *words: str) -> list[str]:
+def navarch_command(layout: MachineLayout, *words: str) -> list[str]:
     """This very navarch, as a command for the cluster."""
-    roots = ["--state-root", str(config.state_root), "--run-root", str(config.run_root)]
-    return [sys.executable, "-m", "navarch.cli.main", *words, "--name", config.name, *roots]
+    roots = ["--state-root", str(layout.state_root), "--run-root", str(layout.run_root)]
+    which = ["--name", layout.name, *(["--number", str(layout.number)] if layout.is_local_node else [])]
+    return [sys.executable, "-m", "navarch.cli.main", *words, *which, *roots]
 
 
-def children(config: ClusterConfig) -> list[Child]:
-    """Returns the processes in the order in which they start; they stop in reverse."""
-    environment = environment_of(config, os.environ)
+def parts_of(layout: MachineLayout) -> tuple[str, ...]:
+    """Returns the processes under a node's supervisor, in the order in which they start; they stop in reverse."""
+    return (CONTAINERD, CONTROL_PLANE, NODE) if (layout.state / state.FILE).exists() else (CONTAINERD, NODE)
+
+
+def children(node: NodeConfig) -> list[Child]:
+    layout, environment = node.layout, environment_of(node.spec, os.environ)
     commands = {
-        CONTAINERD: runtime.containerd_command(config),
-        CONTROL_PLANE: navarch_command(config, "controlplane"),
-        NODE: navarch_command(config, "node"),
+        CONTAINERD: runtime.containerd_command(layout),
+        CONTROL_PLANE: navarch_command(layout, "controlplane"),
+        NODE: navarch_command(layout, "agent"),
     }
-    return [Child(name, command, config.run, config.logs, environment) for name, command in commands.items()]
+    return [Child(name, commands[name], layout.run, layout.logs, environment) for name in parts_of(layout)]
 
 
 PERSONAL = re.compile(r"TMPDIR|KUBECONFIG|SUDO_.*|SSH_.*|XDG_.*|LC_.*|LANG(UAGE)?|TZ|NAVARCH_.*")
 """What a person's session has in its environment, and processes that outlive it must not."""
 
 
-def environment_of(config: ClusterConfig, given: Mapping[str, str]) -> dict[str, str]:
+def environment_of(spec: ClusterSpec, given: Mapping[str, str]) -> dict[str, str]:
     """Returns what the cluster's processes get: proxies are for what is outside, and never for the cluster's own addresses."""
     kept = {name: value for name, value in given.items() if not PERSONAL.fullmatch(name)}
     kept |= {"PATH": SEARCH_PATH, "HOME": given.get("HOME") or "/root", "LC_ALL": "C.UTF-8"}
     if any(name.lower() in ("http_proxy", "https_proxy", "all_proxy") for name in kept):
-        own = [config.pod_cidr, config.service_cidr, "localhost", "127.0.0.1", ".svc", f".{config.dns_domain}"]
+        own = [*spec.cidrs, "localhost", "127.0.0.1", ".svc", f".{spec.dns_domain}"]
         exempt = [part for name in ("NO_PROXY", "no_proxy") for part in kept.get(name, "").split(",") if part]
         kept["NO_PROXY"] = kept["no_proxy"] = ",".join(dict.fromkeys([*exempt, *own]))
     return kept
 
 
-def run_supervisor(config: ClusterConfig) -> None:
-    """The supervisor's own main: in the node's mount namespace, until told to stop."""
+def run_supervisor(node: NodeConfig) -> None:
+    """The supervisor's own main: in the node's namespaces, until told to stop."""
     os.umask(0o022)
-    prepare_mounts(config)
-    supervise(children(config), config.run / f"{SUPERVISOR}.pid")
+    _enter(node)
+    prepare_mounts(node.layout)
+    supervise(children(node), node.layout.run / f"{SUPERVISOR}.pid")
 
 
-def prepare_mounts(config: ClusterConfig) -> None:
+def _enter(node: NodeConfig) -> None:
+    """Goes to the mount namespace of a part that survived, or to a new one. A local node also has its own network and host name."""
+    layout = node.layout
+    if layout.is_local_node:
+        namespaces.enter(namespaces.NAMED / layout.label)
+        namespaces.unshare(namespaces.UTS)
+        socket.sethostname(node.name)
+    if survivor := process(layout, CONTAINERD) or process(layout, NODE):
+        namespaces.enter(Path(f"/proc/{survivor.pid}/ns/mnt"))
+        return
+    if not layout.is_local_node:
+        node_paths.show_on_machine(layout)
+    namespaces.unshare(namespaces.MOUNT)
+
+
+def prepare_mounts(layout: MachineLayout) -> None:
     """Makes the private mount namespace fit for containers. Harmless when done twice."""
     subprocess.run([program("mount"), "--make-rslave", "/"], check=True)
     subprocess.run([program("mount"), "--make-rshared", "/"], check=True)
@@ -65,53 +92,64 @@ def prepare_mounts(config: ClusterConfig) -> None:
         subprocess.run([program("umount"), str(unified)], check=True)
         # crun makes folders there nevertheless, and systemd leaves the place read-only.
         subprocess.run([program("mount"), "-t", "tmpfs", "none", str(unified)], check=True)
-    node_paths.show_in_cluster(config)
+    node_paths.show_in_cluster(layout)
 
 
-def process(config: ClusterConfig, name: str) -> Process | None:
+def process(layout: MachineLayout, name: str) -> Process | None:
     """One of the cluster's processes, if it runs."""
-    return Process.read(config.run / f"{name}.pid")
+    return Process.read(layout.run / f"{name}.pid")
 
 
-def start_supervisor(config: ClusterConfig) -> None:
+def start_supervisor(layout: MachineLayout) -> None:
     """Starts the supervisor in the background: by systemd where that runs, which starts it with the machine, too."""
-    command = navarch_command(config, "supervise", "--enter")
+    command = navarch_command(layout, "supervise")
     managed = systemd.is_in_charge()
     if managed:
-        systemd.install(config, command)
-    if process(config, SUPERVISOR):
+        systemd.install(layout, command)
+    if process(layout, SUPERVISOR):
         return
-    config.logs.mkdir(parents=True, exist_ok=True)
+    layout.logs.mkdir(parents=True, exist_ok=True)
     if managed:
-        systemd.start(config)
+        systemd.start(layout)
         return
-    with open(config.logs / f"{SUPERVISOR}.log", "ab") as log:
+    with open(layout.logs / f"{SUPERVISOR}.log", "ab") as log:
         started = subprocess.Popen(
             command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True, cwd="/"
         )
     if supervisor := Process.of(started.pid):  # it will say so itself, on a busy machine much later
-        supervisor.write(config.run / f"{SUPERVISOR}.pid")
+        supervisor.write(layout.run / f"{SUPERVISOR}.pid")
 
 
-def is_supervised(config: ClusterConfig) -> bool:
+def is_supervised(layout: MachineLayout) -> bool:
     """Whether the cluster's supervisor runs, or is on its way."""
-    return process(config, SUPERVISOR) is not None or (systemd.is_in_charge() and systemd.is_active(config))
+    return process(layout, SUPERVISOR) is not None or (systemd.is_in_charge() and systemd.is_active(layout))
 
 
-def enter(config: ClusterConfig) -> None:
-    """Becomes the supervisor in the mount namespace of a part that survived, or in a new one."""
-    private_folder(config.run)  # gone where the machine was restarted
-    survivor = next((p for name in (CONTAINERD, NODE) if (p := process(config, name))), None)
-    if survivor:
-        way = [program("nsenter"), f"--mount=/proc/{survivor.pid}/ns/mnt", "--"]
-    else:
-        node_paths.show_on_machine(config)
-        way = [program("unshare"), "--mount", "--propagation", "slave", "--"]
-    os.execv(way[0], [*way, *navarch_command(config, "supervise")])
+def has_started(layout: MachineLayout) -> bool:
+    """Whether the node's process runs, with all its parts."""
+    return Process.read(layout.run / STARTED) is not None
 
 
-def log_tail(config: ClusterConfig, name: str, lines: int = 15) -> str:
-    path = config.logs / f"{name}.log"
+def restart(layout: MachineLayout, name: str) -> None:
+    """Ends a process, if it runs; the supervisor starts it anew."""
+    if found := process(layout, name):
+        found.stop(20.0)
+
+
+def stop_all(layout: MachineLayout) -> None:
+    """Ends the supervisor and its children, the containers, and the runtime's shims, in that order."""
+    from navarch.node import shims, teardown  # lazily: a supervisor stays small
+
+    systemd.remove(layout)
+    for name, grace in ((SUPERVISOR, 40.0), (NODE, 10.0), (CONTROL_PLANE, 10.0), (CONTAINERD, 10.0)):
+        if found := process(layout, name):
+            found.stop(grace)
+    teardown.kill_containers(layout)
+    shims.end_all(layout)
+
+
+def log_tail(layout: MachineLayout, name: str, lines: int = 15) -> str:
+    path = layout.logs / f"{name}.log"
     try:
         return "\n".join(Path(path).read_text(errors="replace").splitlines()[-lines:])
     except OSError:

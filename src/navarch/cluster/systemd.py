@@ -8,15 +8,15 @@ import subprocess
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 
-from navarch.cluster.config import ClusterConfig
 from navarch.host.files import write_atomically
+from navarch.node.layout import MachineLayout
 
 UNITS = Path("/etc/systemd/system")
 PROXIES = ("http_proxy", "https_proxy", "all_proxy", "no_proxy")
 
 
-def unit_name(config: ClusterConfig) -> str:
-    return f"navarch-{config.name}.service"
+def unit_name(layout: MachineLayout) -> str:
+    return f"{layout.label}.service"
 
 
 def is_in_charge() -> bool:
@@ -31,7 +31,7 @@ def is_in_charge() -> bool:
         return False
 
 
-def unit(config: ClusterConfig, command: Sequence[str], environment: Mapping[str, str]) -> str:
+def unit(layout: MachineLayout, command: Sequence[str], environment: Mapping[str, str]) -> str:
     """The unit's text. Its main process is the cluster's supervisor, which ends the others by itself; containers and the
     runtime's shims outlive both."""
     passed = [f"{name}={value}" for name, value in sorted(environment.items()) if name.lower() in PROXIES]
@@ -40,14 +40,14 @@ def unit(config: ClusterConfig, command: Sequence[str], environment: Mapping[str
     return f"""\
 # Written by `navarch up`, removed by `navarch down`.
 [Unit]
-Description=Navarch cluster {config.name}
+Description=Navarch cluster {layout.name}
 Wants=network-online.target
 After=network-online.target local-fs.target
 
 [Service]
 Type=exec
 ExecStart={start}
-{variables}StandardOutput=append:{config.logs}/supervisor.log
+{variables}StandardOutput=append:{layout.logs}/supervisor.log
 StandardError=inherit
 Restart=always
 RestartSec=1
@@ -67,30 +67,30 @@ def _quoted(word: str) -> str:
     return f'"{escaped}"'
 
 
-def install(config: ClusterConfig, command: Sequence[str]) -> None:
+def install(layout: MachineLayout, command: Sequence[str]) -> None:
     """Writes the unit where it is not as it should be, and has it start with the machine. Starts nothing."""
-    path, wanted = UNITS / unit_name(config), unit(config, command, os.environ)
+    path, wanted = UNITS / unit_name(layout), unit(layout, command, os.environ)
     if not path.exists() or path.read_text() != wanted:
         write_atomically(path, wanted, 0o644)
         _systemctl("daemon-reload")
-    _systemctl("enable", "--quiet", unit_name(config))
+    _systemctl("enable", "--quiet", unit_name(layout))
 
 
-def start(config: ClusterConfig) -> None:
-    _systemctl("restart", unit_name(config))
+def start(layout: MachineLayout) -> None:
+    _systemctl("restart", unit_name(layout))
 
 
-def is_active(config: ClusterConfig) -> bool:
+def is_active(layout: MachineLayout) -> bool:
     """Whether the unit runs, or is about to."""
-    state = subprocess.run(["systemctl", "is-active", unit_name(config)], capture_output=True, text=True, check=False)
+    state = subprocess.run(["systemctl", "is-active", unit_name(layout)], capture_output=True, text=True, check=False)
     return state.stdout.strip() in ("active", "activating")
 
 
-def remove(config: ClusterConfig) -> None:
+def remove(layout: MachineLayout) -> None:
     """Stops the unit and forgets it; nothing where there is none."""
-    path = UNITS / unit_name(config)
+    path = UNITS / unit_name(layout)
     if path.exists() and is_in_charge():
-        _systemctl("disable", "--now", "--quiet", unit_name(config))
+        _systemctl("disable", "--now", "--quiet", unit_name(layout))
         path.unlink()
         _systemctl("daemon-reload")
 

@@ -72,7 +72,7 @@ Pair = tuple[bytes, bytes]
 
 
 class Config(Protocol):
-    """The part of a cluster's configuration that controllers need (ClusterConfig has it)."""
+    """The part of a cluster's configuration that controllers need (ClusterSpec has it)."""
 
     @property
     def pod_cidrs(self) -> tuple[str, ...]: ...
@@ -229,8 +229,9 @@ async def run(
     sign: Sign | None = None,
     signing: Pair | None = None,
     features: Features = NONE,
+    more: Sequence[Entry] = (),
 ) -> Running:
-    """Starts every controller; returns when all caches are filled."""
+    """Starts every controller, and `more`; returns when all caches are filled."""
     informers = InformerFactory(client_for(MANAGER_USER), world)
     collector = GarbageCollector(client_for(account_user("generic-garbage-collector")), informers, world)
     loops = [
@@ -241,7 +242,7 @@ async def run(
             world,
             concurrency=entry.concurrency,
         )
-        for entry in all_controllers(config, world, root_ca, sign, signing, features)
+        for entry in (*all_controllers(config, world, root_ca, sign, signing, features), *more)
     ]
     quotas = QuotaController(collector)
     loops.append(ControllerLoop(quotas, client_for(account_user("resourcequota-controller")), informers, world))

@@ -83,11 +83,11 @@ class ControllerLoop(Generic[T]):
         self._informers: dict[Resource, Informer] = {}
         unfiltered: dict[Resource, Informer] = {}
         for watch in controller.watches:
-            informer = informers.informer(watch.resource, watch.label_selector, watch.field_selector)
+            informer = informers.informer(watch.resource, watch.label_selector, watch.field_selector, watch.namespace)
             for name, function in watch.indexes.items():
                 informer.add_index(name, function)
             self._informers[watch.resource] = informer
-            if not watch.label_selector and not watch.field_selector:
+            if not (watch.label_selector or watch.field_selector or watch.namespace):
                 unfiltered[watch.resource] = informer
         self._caches = CacheSet(self._informers)
         self._executor = Executor(client, world, self._recorder, unfiltered, controller)

@@ -149,6 +149,7 @@ class Watch:
     indexes: dict[str, Callable[[Obj], Iterable[str]]] = field(default_factory=dict)
     label_selector: str = ""
     field_selector: str = ""
+    namespace: str = ""
 
 
 class Controller(Protocol, Generic[T]):

@@ -2,8 +2,11 @@
 
 from __future__ import annotations
 
+import fcntl
 import os
 import tempfile
+from collections.abc import Generator
+from contextlib import contextmanager
 from pathlib import Path
 
 
@@ -28,3 +31,38 @@ def write_atomically(path: Path, data: str | bytes, mode: int = 0o600) -> None:
     except BaseException:
         os.unlink(temporary)
         raise
+
+
+def write_if_changed(path: Path, data: bytes, mode: int = 0o600) -> None:
+    """Writes atomically, but leaves a file alone that has the data already."""
+    if not path.exists() or path.read_bytes() != data:
+        write_atomically(path, data, mode)
+
+
+@contextmanager
+def exclusively(folder: Path) -> Generator[None]:
+    """Waits until no other process has locked the folder, and locks it."""
+    descriptor = os.open(folder, os.O_RDONLY)
+    try:
+        fcntl.flock(descriptor, fcntl.LOCK_EX)
+        yield
+    finally:
+        os.close(descriptor)
+
+
+class WatchedFiles:
+    """Tells whether any of some files was replaced or written since the last look."""
+
+    def __init__(self, *paths: Path) -> None:
+        self._paths = paths
+        self._seen: list[tuple[int, int]] = []
+        self.changed()
+
+    def changed(self) -> bool:
+        """Says no while one is missing: there is nothing new to read then."""
+        try:
+            now = [(found.st_ino, found.st_mtime_ns) for found in map(os.stat, self._paths)]
+        except OSError:
+            return False
+        before, self._seen = self._seen, now
+        return before != now

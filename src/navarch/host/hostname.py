@@ -1,13 +1,18 @@
-"""Finds the name by which this machine calls itself on the network."""
+"""Finds the name and the addresses that this machine has on the network."""
 
 from __future__ import annotations
 
 import ipaddress
-import json
 import re
 import socket
-import subprocess
+from collections.abc import Sequence
 from typing import Any
+
+from navarch.kernel import iproute
+
+LOOPBACK = {4: "127.0.0.1", 6: "::1"}
+PASSING = ("temporary", "deprecated", "dadfailed")
+"""Flags of addresses that nobody should rely on."""
 
 
 def node_name() -> str:
@@ -16,33 +21,71 @@ def node_name() -> str:
     return name[:63] or "node"
 
 
-def addresses() -> list[str]:
-    """The machine's own IPv4 addresses, that of the default route's interface first; loopback left out."""
-    found = [
-        info["local"]
-        for link in _ip("address")
-        for info in link.get("addr_info", [])
-        if info.get("family") == "inet" and info.get("scope") == "global"
-    ]
-    preferred = next((r["dev"] for r in _ip("route", "show", "default") if "dev" in r), "")
-    first = [
-        info["local"]
-        for link in _ip("address")
-        if link.get("ifname") == preferred
-        for info in link.get("addr_info", [])
-        if info.get("family") == "inet" and info.get("scope") == "global"
-    ]
-    return list(dict.fromkeys([*first, *found]))
+def family(address: str) -> int:
+    """Returns 4 or 6, of an address or a range."""
+    return 6 if ":" in address else 4
+
+
+def uplink(peer: str = "") -> dict[str, Any]:
+    """Returns the link that leads to another machine, by default that of the default route, as `ip address` shows it. Empty
+    where there is none."""
+    name = _uplink_name(peer)
+    return next(iter(_show("address", "show", "dev", name)), {}) if name else {}
+
+
+def addresses(peer: str = "") -> list[str]:
+    """Lists the machine's own addresses of both families, those of its uplink first; loopback is left out."""
+    name = _uplink_name(peer)
+    links = sorted(_show("address"), key=lambda link: link.get("ifname") != name)
+    return list(dict.fromkeys(address for link in links for address in _addresses_of(link)))
+
+
+def families() -> tuple[int, ...]:
+    """Returns the families that the machine's uplink has addresses of; IPv4 where there is no network at all."""
+    return tuple(sorted(set(map(family, _addresses_of(uplink()))))) or (4,)
+
+
+def node_ips(wanted: Sequence[int], chosen: Sequence[str] = (), peer: str = "") -> tuple[str, ...]:
+    """Returns an address of each wanted family at which others reach this machine; the `chosen` ones come before the rest.
+    Where the machine has none of the first family, the loopback's stands for it."""
+    known = [*chosen, *(addresses(peer) if len(chosen) < len(wanted) else ()), LOOPBACK[wanted[0]]]
+    found = (next((address for address in known if family(address) == each), "") for each in wanted)
+    return tuple(filter(None, found))
 
 
 def node_ip() -> str:
-    """The address other machines (and pods) reach this one at; the loopback's where there is no network at all."""
-    return next((a for a in addresses() if not ipaddress.ip_address(a).is_loopback), "127.0.0.1")
+    """Returns the machine's IPv4 address."""
+    return node_ips((4,))[0]
 
 
-def _ip(*words: str) -> list[dict[str, Any]]:
+def routed_networks() -> list[str]:
+    """Lists the networks that this machine has a route to. Default routes are left out, also a VPN's two halves of one."""
+    routes = [*_show("-4", "route"), *_show("-6", "route")]
+    found = [r["dst"] for r in routes if r.get("dst", "default") != "default" and r.get("type", "unicast") == "unicast"]
+    return [cidr for cidr in found if ipaddress.ip_network(cidr, strict=False).prefixlen > 1]
+
+
+def _uplink_name(peer: str) -> str:
+    ways: list[tuple[str, ...]] = [("-4", "route", "show", "default"), ("-6", "route", "show", "default")]
+    if peer and peer not in LOOPBACK.values():
+        ways.insert(0, ("route", "get", _resolved(peer)))
+    return next((route["dev"] for words in ways for route in _show(*words) if route.get("dev", "lo") != "lo"), "")
+
+
+def _resolved(host: str) -> str:
     try:
-        done = subprocess.run(["ip", "-json", "-4", *words], capture_output=True, check=False)
-    except FileNotFoundError:  # no Linux, or no iproute2: an API server alone needs neither
+        return str(socket.getaddrinfo(host, None)[0][4][0])
+    except OSError:
+        return LOOPBACK[4]
+
+
+def _addresses_of(link: dict[str, Any]) -> list[str]:
+    found = link.get("addr_info", []) if link.get("ifname") != "lo" else []
+    return [info["local"] for info in found if info.get("scope") == "global" and not any(map(info.get, PASSING))]
+
+
+def _show(*words: str) -> list[dict[str, Any]]:
+    try:
+        return iproute.show(*words)
+    except iproute.IpError:  # no Linux, or no iproute2: an API server alone needs neither
         return []
-    return json.loads(done.stdout or b"[]") if done.returncode == 0 else []

@@ -8,7 +8,7 @@ ANY = "0.0.0.0"
 
 
 def is_free(port: int, address: str = ANY) -> bool:
-    with socket.socket() as probe:
+    with socket.socket(socket.AF_INET6 if ":" in address else socket.AF_INET) as probe:
         probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
         try:
             probe.bind((address, port))

@@ -98,10 +98,10 @@ class HttpConnection(asyncio.Protocol):
 
     def data_received(self, data: bytes) -> None:
         if self._tls is None:
-            if self.server.tls_context is None:
+            if self.server.tls is None:
                 self._plain_received(data)
                 return
-            self._tls = ServerTls(self.server.tls_context)  # silent connections cost nothing yet
+            self._tls = ServerTls(self.server.tls.current())  # silent connections cost nothing yet
         fresh = not self._tls.established
         try:
             pieces = self._tls.receive(data)

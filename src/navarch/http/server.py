@@ -11,11 +11,10 @@ from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass
 from email.utils import formatdate
-from typing import Any
 
 from navarch.http.connection import HttpConnection
 from navarch.http.messages import Connection, Handler, Request, Response
-from navarch.http.tls import TlsConfig, server_context
+from navarch.http.tls import ServerContexts, TlsConfig
 
 log = logging.getLogger(__name__)
 
@@ -66,13 +65,13 @@ class Server:
         limits: Limits,
         request_type: Callable[..., Request],
         error: Callable[[int, str], Response],
-        tls_context: Any,
+        tls: ServerContexts | None,
     ) -> None:
         self.handler = handler
         self.limits = limits
         self.request_type = request_type
         self.error = error
-        self.tls_context = tls_context
+        self.tls = tls
         self.connections: set[HttpConnection] = set()
         self.closing = False
         self.port = 0
@@ -86,9 +85,24 @@ class Server:
     async def listen(self, host: str | list[str], port: int) -> None:
         loop = asyncio.get_running_loop()
         self._room = max(1, min(self.limits.connections, _files() - RESERVED_FILES))
+        await self._bind(host, port)
+        self._sweeper = loop.call_later(SWEEP_SECONDS, self._sweep)
+
+    async def move(self, host: str | list[str]) -> None:
+        """Listens at other addresses from now on; connections stay. Where it cannot, it stays where it was and raises OSError."""
+        assert self._listener
+        before = [each.getsockname()[0] for each in self._listener.sockets]
+        self._listener.close()
+        try:
+            await self._bind(host, self.port)
+        except OSError:
+            await self._bind(before, self.port)
+            raise
+
+    async def _bind(self, host: str | list[str], port: int) -> None:
+        loop = asyncio.get_running_loop()
         self._listener = await loop.create_server(lambda: HttpConnection(self), host, port, backlog=1024)
         self.port = self._listener.sockets[0].getsockname()[1]
-        self._sweeper = loop.call_later(SWEEP_SECONDS, self._sweep)
 
     def admit(self, connection: HttpConnection) -> bool:
         """Takes a new connection in, if there is room or can be made."""
@@ -182,6 +196,6 @@ async def serve(
 ) -> Server:
     """Serves until `close()`. Port 0 picks one (`Server.port`). `error` words the answers that the wire itself gives:
     400, 408, 413, 431, 500."""
-    server = Server(handler, limits or Limits(), request_type, error, server_context(tls) if tls else None)
+    server = Server(handler, limits or Limits(), request_type, error, ServerContexts(tls) if tls else None)
     await server.listen(host, port)
     return server

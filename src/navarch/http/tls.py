@@ -7,6 +7,7 @@ verify callback lets it, and whoever authenticates requests judges it.
 
 from __future__ import annotations
 
+import logging
 from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path
@@ -14,6 +15,10 @@ from typing import Any
 
 from cryptography import x509
 from OpenSSL import SSL
+
+from navarch.host.files import WatchedFiles
+
+log = logging.getLogger(__name__)
 
 RECORD = 16384
 """Plain text in a record, at most."""
@@ -53,6 +58,23 @@ def server_context(config: TlsConfig) -> Any:
         for authority in _authorities(config.authorities):
             context.add_client_ca(authority)
     return context
+
+
+class ServerContexts:
+    """Gives each new connection the certificate that the files have then. While they are unfit, the last good one is kept."""
+
+    def __init__(self, config: TlsConfig) -> None:
+        self._config = config
+        self._files = WatchedFiles(config.certificate, config.key)
+        self._context = server_context(config)
+
+    def current(self) -> Any:
+        if self._files.changed():
+            try:
+                self._context = server_context(self._config)
+            except SSL.Error as error:
+                log.warning("%s has changed, and cannot be used: %s", self._config.certificate, error)
+        return self._context
 
 
 def _authorities(pem: bytes) -> list[x509.Certificate]:

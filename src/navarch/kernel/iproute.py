@@ -19,10 +19,12 @@ def run(*words: str) -> None:
     _ip(words)
 
 
-def batch(commands: Iterable[str], program: str = "ip") -> None:
-    """Runs many commands in one process of `ip` or `bridge`. All are tried; raises IpError where any failed."""
+def batch(commands: Iterable[str], program: str = "ip", namespace: str = "") -> None:
+    """Runs many commands in one process of `ip` or `bridge`, here or in a named network namespace.
+
+    All are tried; raises IpError where any failed."""
     if text := "".join(f"{command}\n" for command in commands):
-        _ip(("-force", "-batch", "-"), text, program)
+        _ip((*(("-netns", namespace) if namespace else ()), "-force", "-batch", "-"), text, program)
 
 
 def show(*words: str) -> list[dict[str, Any]]:

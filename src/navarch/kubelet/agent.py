@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 import asyncio
+from collections.abc import Sequence
 from dataclasses import dataclass, field
 
 from navarch.controlloop.event_recorder import Recorder
 from navarch.http.messages import Request, Response
 from navarch.http.server import Limits, Server, serve
 from navarch.http.tls import TlsConfig
-from navarch.kubelet.client_certificate import ClientCertificate
+from navarch.kubelet.certificate_manager import CertificateManager
 from navarch.kubelet.context import KubeletConfig
 from navarch.kubelet.cri import Cri
 from navarch.kubelet.csi.registry import CsiRegistry
@@ -27,7 +28,7 @@ class KubeletAgent:
 
     config: KubeletConfig
     serving: TlsConfig | None
-    renewed: ClientCertificate | None
+    renewed: Sequence[CertificateManager]
     cri: Cri
     recorder: Recorder
     claims: ClaimManager
@@ -36,11 +37,10 @@ class KubeletAgent:
     resources: PodResources
     server: KubeletServer
     _health: Server | None = field(default=None, init=False)
-    _renewing: asyncio.Task[None] | None = field(default=None, init=False)
+    _renewing: list[asyncio.Task[None]] = field(default_factory=list[asyncio.Task[None]], init=False)
 
     async def start(self) -> None:
-        if self.renewed:
-            self._renewing = asyncio.get_running_loop().create_task(self.renewed.run())
+        self._renewing = [asyncio.create_task(manager.run()) for manager in self.renewed]
         if port := self.config.health_port:
             self._health = await serve(_healthz, self.config.health_address, port, limits=HEALTH_LIMITS)
         if self.serving:
@@ -52,8 +52,8 @@ class KubeletAgent:
         self.csi.start()
 
     async def stop(self) -> None:
-        if self._renewing:
-            self._renewing.cancel()
+        for task in self._renewing:
+            task.cancel()
         if self._health:
             await self._health.close()
         await self.server.stop()

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -16,8 +16,8 @@ from navarch.http.tls import TlsConfig
 from navarch.kubelet.agent import KubeletAgent
 from navarch.kubelet.auth import Access
 from navarch.kubelet.backoff import Backoff
+from navarch.kubelet.certificate_manager import CertificateManager
 from navarch.kubelet.cgroups import Cgroups
-from navarch.kubelet.client_certificate import ClientCertificate
 from navarch.kubelet.configuration import configuration
 from navarch.kubelet.context import Context, KubeletConfig, allocatable_of, container_ref
 from navarch.kubelet.cpu_manager import CpuManager, online, reserve
@@ -78,17 +78,17 @@ def build(
     serving: TlsConfig | None,
     ca_pem: bytes,
     shown: Path | None = None,
-    renewed: ClientCertificate | None = None,
+    renewed: Sequence[CertificateManager] = (),
 ) -> KubeletAgent:
     """Returns a kubelet for the container runtime at `socket`. `serving` None: its own server does not listen. `ca_pem` signs
-    the certificates of that server's visitors. `shown` is the certificate that `client` shows, and `renewed` renews it."""
+    the certificates of that server's visitors. `shown` is the certificate that `client` shows, and `renewed` keep both fresh."""
     cri = connect(socket)
     measures = cri.measures
     for kind, file in (("server", serving.certificate if serving else None), ("client", shown)):
         if file is not None:
             measures.certificate(kind, file)
-    if renewed is not None:
-        measures.metrics.add(renewed.failures)
+    for manager in renewed:
+        measures.metrics.add(manager.failures)
     client = counted(client, RequestCounts(measures.metrics, getattr(client, "address", "")))
     recorder = Recorder(client, world, "kubelet", config.node_name)
     informers = InformerFactory(client, world)

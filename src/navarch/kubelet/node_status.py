@@ -61,6 +61,9 @@ def labels(facts: NodeFacts) -> dict[str, str]:
     }
 
 
+ANNOTATIONS = {"volumes.kubernetes.io/controller-managed-attach-detach": "true"}
+
+
 def new_node(facts: NodeFacts, now: float) -> Obj:
     """Returns what is registered where there is no such Node yet."""
     return {
@@ -69,7 +72,7 @@ def new_node(facts: NodeFacts, now: float) -> Obj:
         "metadata": {
             "name": facts.name,
             "labels": labels(facts),
-            "annotations": {"volumes.kubernetes.io/controller-managed-attach-detach": "true"},
+            "annotations": dict(ANNOTATIONS),
         },
         "spec": {},
         "status": status({}, facts, now),

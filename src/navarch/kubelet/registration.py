@@ -158,12 +158,15 @@ class Registration:
                 await self._world.sleep(0.2)
 
     async def _adopt(self, facts: NodeFacts) -> None:
-        """The Node was there: its labels are made what they must be; everything else of it is kept."""
-        wanted = {**node_status.labels(facts), **self._config.labels}
-        have = self.node["metadata"].get("labels") or {}
-        if any(have.get(name) != value for name, value in wanted.items()):
-            patch = {"metadata": {"labels": wanted}}
-            self.node = await self._client.patch(NODES, self._config.node_name, patch)
+        """The Node was there: its labels and annotations are made what they must be; everything else of it is kept."""
+        wanted = {
+            "labels": {**node_status.labels(facts), **self._config.labels},
+            "annotations": node_status.ANNOTATIONS,
+        }
+        if not all(
+            values.items() <= (self.node["metadata"].get(field) or {}).items() for field, values in wanted.items()
+        ):
+            self.node = await self._client.patch(NODES, self._config.node_name, {"metadata": wanted})
 
     async def _keep_status(self) -> None:
         started = self._world.monotonic()

@@ -25,9 +25,9 @@ from navarch.apiserver.request import User
 from navarch.apiserver.server import ApiServer
 from navarch.apiserver.storage.mutation_detector import detect_mutations
 from navarch.client.interface import Client
-from navarch.cluster.config import ClusterConfig
 from navarch.cluster.controlplane import ControlPlane
 from navarch.host.gc_tuning import collect_rarely
+from navarch.node.spec import ClusterSpec
 from navarch.sim import virtual_time
 from navarch.sim.faults import CHAOS, NO_FAULTS, FaultyClient, FaultyLink
 from navarch.sim.hollow_nodes import HollowNodes, Shape
@@ -144,7 +144,7 @@ class Cluster:
         await server.start()
         self.server = server
         plane = _Plane(server, self._line)
-        starting = asyncio.get_running_loop().create_task(plane.start(ClusterConfig(), ""))
+        starting = asyncio.get_running_loop().create_task(plane.start(ClusterSpec(), ""))
         starting.add_done_callback(self._started)
         _owner.set(None)
 

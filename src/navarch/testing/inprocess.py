@@ -17,12 +17,12 @@ from navarch.apiserver.config import ApiServerConfig
 from navarch.apiserver.server import ApiServer
 from navarch.client.resources import STORAGE_CLASSES
 from navarch.cluster.certificates import Authority, new_key_pem
-from navarch.cluster.config import ClusterConfig
 from navarch.cluster.controlplane import ApiProcess, ControlPlane, ServingConfig
 from navarch.cluster.storage import STANDARD
 from navarch.machinery.clock import RealWorld, World
 from navarch.machinery.errors import StatusError
 from navarch.machinery.types import GroupResource
+from navarch.node.spec import ClusterSpec
 from navarch.store.interface import Store
 from navarch.store.memory import MemoryStore
 from navarch.testing.files import keep_pair, write, write_kubeconfig
@@ -72,9 +72,10 @@ async def control_plane(
     plane = ControlPlane(server)
     hollow = hollow_nodes(server, options.nodes, options.job_seconds) if options.nodes else None
     try:
-        parts = {"controllers": options.controllers, "scheduler": options.scheduler}
-        config = _Ranges((MANY_NODES_CIDR,) if options.nodes > MANY_NODES else ClusterConfig().pod_cidrs)
-        await plane.start(config, root_ca, **parts, signing=signing)
+        config = _Ranges((MANY_NODES_CIDR,) if options.nodes > MANY_NODES else ClusterSpec().pod_cidrs)
+        await plane.start(
+            config, root_ca, controllers=options.controllers, scheduler=options.scheduler, signing=signing
+        )
         if hollow:
             await hollow.start()
         if options.controllers:

@@ -28,12 +28,12 @@ from navarch.client.resources import (
     SERVICE_CIDRS,
     SERVICES,
 )
-from navarch.cluster.config import ClusterConfig
 from navarch.controllers import registry
 from navarch.controllers.volumeattributesclass_protection import CLASSES
 from navarch.machinery.clock import RealWorld, rfc3339
 from navarch.machinery.errors import StatusError
 from navarch.machinery.types import Key, Obj
+from navarch.node.spec import ClusterSpec
 from navarch.store.memory import MemoryStore
 
 BOUND = 10.0
@@ -105,7 +105,7 @@ async def cluster() -> AsyncIterator[Cluster]:
     def client_for(name: str) -> Client:
         return server.client(User(name, groups=("system:masters",)))
 
-    running = await registry.run(client_for, world, ClusterConfig(), root_ca="CERTIFICATE")
+    running = await registry.run(client_for, world, ClusterSpec(), root_ca="CERTIFICATE")
     yield Cluster(server.system, running)
     await running.stop()
     await server.stop()

@@ -26,7 +26,7 @@ from navarch.controllers.certificates.cleaner import CleaningController, deadlin
 from navarch.controllers.certificates.signer import SigningController, judged, lifetime
 from navarch.controlloop.plan import Delete, Update
 from navarch.http.identity import Identity
-from navarch.kubelet.client_certificate import ClientCertificate, due
+from navarch.kubelet.certificate_manager import CertificateManager, due
 from navarch.machinery.clock import RealWorld, rfc3339
 from navarch.machinery.types import GroupResource, Obj
 from navarch.testing.inprocess import control_plane
@@ -231,7 +231,7 @@ async def test_a_kubelet_renews_its_certificate(tmp_path: Path) -> None:
     file = tmp_path / "kubelet-client-current.pem"
     first = CertificateAuthority(*CA).sign(base64.b64decode(csr()), NODE_USAGES, 1000, NOW)
     file.write_bytes(first.encode() if isinstance(first, str) else first)
-    assert due(file.read_bytes()) == NOW - 300 + 0.8 * 1300
+    assert due(file.read_bytes()) == NOW - 300 + 0.7 * 1300
     used: list[Identity] = []
     async with api_server() as server, control_plane(server, Options(controllers=True), signing=CA):
         subject = {"kind": "Group", "name": "system:nodes", "apiGroup": BINDINGS.group}
@@ -241,7 +241,7 @@ async def test_a_kubelet_renews_its_certificate(tmp_path: Path) -> None:
             BINDINGS, {"metadata": {"name": "renew"}, "roleRef": reference, "subjects": [subject]}
         )
         node = server.client(User("system:node:a", groups=("system:nodes", "system:authenticated")))
-        await ClientCertificate(file, node, RealWorld(), used.append).renew()
+        await CertificateManager(file, "a", node, RealWorld(), use=used.append).renew()
     made = x509.load_pem_x509_certificate(file.read_bytes())
     made.verify_directly_issued_by(x509.load_pem_x509_certificate(CA[0]))
     assert made.subject.rfc4514_string() == "CN=system:node:a,O=system:nodes"

@@ -19,7 +19,7 @@ from navarch.client.resources import (
     STATEFUL_SETS,
     STORAGE_CLASSES,
 )
-from navarch.cluster.storage import STANDARD
+from navarch.cluster.addons.objects import STANDARD
 from navarch.machinery.types import GroupResource, Obj
 
 POD = GroupResource("", "pods")

@@ -13,8 +13,8 @@ from navarch.apiserver.request import User
 from navarch.apiserver.server import ApiServer
 from navarch.client.interface import Client
 from navarch.cluster.certificates import Authority
-from navarch.cluster.config import ClusterConfig
 from navarch.cluster.controlplane import ControlPlane
+from navarch.node.spec import ClusterSpec
 from navarch.sim import virtual_time
 from navarch.testing.inprocess import api_server
 
@@ -27,7 +27,7 @@ async def _play(scenarios: Sequence[Scenario]) -> dict[str, Any]:
     config = ApiServerConfig(fairness=False)
     async with api_server(world=virtual_time.VirtualWorld(1), config=config) as server:
         plane, authority = ControlPlane(server), Authority.new("scenarios")
-        await plane.start(ClusterConfig(), authority.pem.decode(), signing=(authority.pem, authority.key_pem))
+        await plane.start(ClusterSpec(), authority.pem.decode(), signing=(authority.pem, authority.key_pem))
         cluster = Cluster(_admin(server, "scenarios"), server.world, lambda name: _admin(server, name))
         await cluster.start()
         server.usage.source = cluster.nodes.use.sample

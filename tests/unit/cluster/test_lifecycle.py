@@ -9,17 +9,17 @@ from pathlib import Path
 import pytest
 
 from navarch.cluster import progress
-from navarch.cluster.config import ClusterConfig
+from navarch.cluster.errors import ClusterError
 from navarch.cluster.lifecycle import wait_until_ready
 from navarch.cluster.processes import NODE, SUPERVISOR
 from navarch.cluster.progress import Step
-from navarch.cluster.state import ClusterError
 from navarch.host.supervisor import Process
+from navarch.node.layout import MachineLayout
 
 
 @pytest.fixture
-def config(tmp_path: Path) -> ClusterConfig:
-    made = ClusterConfig(state_root=tmp_path / "state", run_root=tmp_path / "run")
+def config(tmp_path: Path) -> MachineLayout:
+    made = MachineLayout(state_root=tmp_path / "state", run_root=tmp_path / "run")
     for folder in (made.run, made.logs):
         folder.mkdir(parents=True)
     (made.logs / f"{NODE}.log").write_text("no such disk\n")
@@ -28,7 +28,7 @@ def config(tmp_path: Path) -> ClusterConfig:
     return made
 
 
-def test_a_part_that_dies_again_and_again_is_given_up_with_its_log(config: ClusterConfig) -> None:
+def test_a_part_that_dies_again_and_again_is_given_up_with_its_log(config: MachineLayout) -> None:
     starts = iter(range(100))
 
     def hindrance() -> str:
@@ -40,7 +40,7 @@ def test_a_part_that_dies_again_and_again_is_given_up_with_its_log(config: Clust
     assert next(starts) < 10
 
 
-def test_a_slow_part_is_waited_for_and_says_for_what(config: ClusterConfig, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_slow_part_is_waited_for_and_says_for_what(config: MachineLayout, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(progress, "PATIENCE", 0.0)
     said, reminded = list[str](), threading.Event()
 
@@ -54,7 +54,7 @@ def test_a_slow_part_is_waited_for_and_says_for_what(config: ClusterConfig, monk
     assert said[-1].startswith("  * node ready (")
 
 
-def test_nobody_waits_for_parts_that_nobody_starts(config: ClusterConfig) -> None:
+def test_nobody_waits_for_parts_that_nobody_starts(config: MachineLayout) -> None:
     (config.run / f"{SUPERVISOR}.pid").unlink()
     with pytest.raises(ClusterError, match="the supervisor is not there any more"):
         wait_until_ready(lambda: "the kubelet", config, Step(""), NODE)

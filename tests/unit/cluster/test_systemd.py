@@ -5,12 +5,12 @@ from __future__ import annotations
 from configparser import ConfigParser
 from pathlib import Path
 
-from navarch.cluster.config import ClusterConfig
 from navarch.cluster.systemd import unit
+from navarch.node.layout import MachineLayout
 
 
 def test_a_unit_starts_the_supervisor_with_the_proxies_of_whoever_brought_it_up() -> None:
-    config = ClusterConfig(name="two", state_root=Path("/srv/state"))
+    config = MachineLayout(name="two", state_root=Path("/srv/state"))
     given = {"HTTPS_PROXY": "http://u:100%@proxy", "no_proxy": "$intern", "HOME": "/home/jane"}
     text = ConfigParser(interpolation=None, strict=False)
     text.optionxform = str  # type: ignore[assignment]

@@ -15,9 +15,10 @@ from pathlib import Path
 
 import pytest
 
-from navarch.cluster import node_paths, processes
-from navarch.cluster.config import ClusterConfig
+from navarch.cluster import processes
 from navarch.kubelet.volumes.mounting import unmount_below
+from navarch.node import node_paths
+from navarch.node.layout import MachineLayout
 
 ROUNDS = 60
 pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="mounts need root")
@@ -35,8 +36,8 @@ def test_clusters_keep_their_own_folders(what: str, tmp_path: Path) -> None:
     assert (done.returncode, done.stderr) == (0, "")
 
 
-def cluster(root: Path) -> ClusterConfig:
-    config = ClusterConfig(state_root=root / "state", run_root=root / "run")
+def cluster(root: Path) -> MachineLayout:
+    config = MachineLayout(state_root=root / "state", run_root=root / "run")
     (config.state / "kubelet" / "pods").mkdir(parents=True)
     return config
 

@@ -5,8 +5,9 @@ from __future__ import annotations
 from pathlib import Path
 from typing import Any
 
+from navarch.api.well_known import LOCAL_PROVISIONER as PROVISIONER
 from navarch.controlloop.plan import Create, Delete, Plan, RecordEvent, Run
-from navarch.kubelet.volumes.provisioner import PROVISIONER, LocalProvisioner, Observed, ObservedClaim
+from navarch.kubelet.volumes.provisioner import LocalProvisioner, Observed, ObservedClaim
 
 Obj = dict[str, Any]
 CLASS: Obj = {"metadata": {"name": "standard"}, "provisioner": PROVISIONER, "volumeBindingMode": "WaitForFirstConsumer"}

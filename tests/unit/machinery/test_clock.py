@@ -15,7 +15,7 @@ TOLD_BY_OTHERS = {
     "apiserver/auth/x509.py": "validity of a certificate",
     "apiserver/registry/components.py": "renewTime of a lease that another process holds",
     "cluster/pki.py": "validity of a certificate",
-    "kubelet/client_certificate.py": "validity of a certificate",
+    "kubelet/certificate_manager.py": "validity of a certificate",
     "kubelet/metrics.py": "validity of a certificate",
     "apiserver/registry/certificates.py": "when a certificate's life begins, as its signer says",
     "machinery/clock.py": "from one clock to the other",

@@ -73,6 +73,14 @@ def alternative_names(request: CertificateSigningRequest) -> frozenset[str]:
     return frozenset(kinds[type(name)] for name in names if type(name) in kinds)
 
 
+def names_and_addresses(request: CertificateSigningRequest) -> tuple[list[str], list[str]]:
+    """Returns the DNS names and the IP addresses of a request that has subject alternative names."""
+    from cryptography import x509
+
+    names = request.extensions.get_extension_for_class(x509.SubjectAlternativeName).value
+    return names.get_values_for_type(x509.DNSName), [str(each) for each in names.get_values_for_type(x509.IPAddress)]
+
+
 def kubelet_client_problem(request: CertificateSigningRequest, usages: Collection[str]) -> str:
     """Returns why it is no request for a kubelet's client certificate; empty where it is one."""
     if organizations(request) != [NODES]:

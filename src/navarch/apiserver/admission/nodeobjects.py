@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from navarch.api.well_known import MIRROR
+from navarch.api.storage import matching
+from navarch.api.well_known import LOCAL_PROVISIONER, MIRROR, VOLUME_NODE
 from navarch.apiserver.auth.node import named_by
 from navarch.apiserver.storage.watchcache import CacheSet
 from navarch.machinery import trees
@@ -56,6 +57,38 @@ def _of_others(claim: Obj) -> Obj:
     metadata = {k: v for k, v in claim["metadata"].items() if k not in ("resourceVersion", "managedFields")}
     status = {k: v for k, v in (claim.get("status") or {}).items() if k not in NODES_FIELDS}
     return {**claim, "metadata": metadata, "status": status}
+
+
+def selects_itself(old: Obj, new: Obj, node: str) -> bool:
+    """Whether a node takes a claim for a local volume that has no node yet, and changes nothing else."""
+    annotations = old["metadata"].get("annotations") or {}
+    if annotations.get(matching.PROVISIONER) != LOCAL_PROVISIONER or matching.SELECTED_NODE in annotations:
+        return False
+    taken = {**old["metadata"], "annotations": {**annotations, matching.SELECTED_NODE: node}}
+    return unchanged_claim({**old, "metadata": taken}, new)
+
+
+def is_own_volume(caches: CacheSet, old: Obj | None, new: Obj | None, node: str) -> bool:
+    """Whether a write concerns a folder of the node, for a claim that was sent there. With any other volume a node could have
+    others mount what it likes, or get to read the Secrets that the volume names."""
+    if any(trees.get(each, "metadata", "annotations", VOLUME_NODE) != node for each in (old, new) if each):
+        return False
+    if new is None:
+        return old is not None
+    spec = new.get("spec") or {}
+    if old is not None:
+        return {**old["spec"], "capacity": None} == {**spec, "capacity": None}
+    reference = spec.get("claimRef") or {}
+    claim = caches[CLAIMS].get(reference.get("namespace", ""), reference.get("name", ""))
+    meta = claim.obj["metadata"] if claim else {}
+    sent = {matching.PROVISIONER: LOCAL_PROVISIONER, matching.SELECTED_NODE: node}
+    here = {"matchExpressions": [{"key": "kubernetes.io/hostname", "operator": "In", "values": [node]}]}
+    return (
+        bool(spec.get("local"))
+        and trees.get(spec, "nodeAffinity", "required", "nodeSelectorTerms") == [here]
+        and reference.get("uid") == meta.get("uid")
+        and sent.items() <= (meta.get("annotations") or {}).items()
+    )
 
 
 def audiences(caches: CacheSet, pod: Obj) -> set[str]:

@@ -1,7 +1,10 @@
 """NodeRestriction: a kubelet writes only its own node, its own pods' status, its own lease, and what belongs to them.
 
 Source: plugin/pkg/admission/noderestriction. As there it is asked before validation. Audiences of in-tree volumes that
-upstream translates to CSI are not looked for."""
+upstream translates to CSI are not looked for.
+
+Two rules are ours. A node may make the volumes that are its own folders, and no others. And a token of `navarch token create` gets
+no certificate for a node that exists: a stolen one adds a node, but takes none over."""
 
 from __future__ import annotations
 
@@ -10,11 +13,18 @@ import binascii
 from collections.abc import Callable, Mapping
 
 from navarch.api.certificates.requests import KUBELET_CLIENT, KUBELET_SERVING, common_name, parse
-from navarch.api.well_known import MIRROR
+from navarch.api.well_known import JOINING_NODES, MIRROR
 from navarch.apiserver.admission.certificates import Authorize
 from navarch.apiserver.admission.chain import BasePlugin, refuse
 from navarch.apiserver.admission.interface import AdmissionRequest
-from navarch.apiserver.admission.nodeobjects import audiences, named_object, unchanged_claim, unfit_certificate_request
+from navarch.apiserver.admission.nodeobjects import (
+    audiences,
+    is_own_volume,
+    named_object,
+    selects_itself,
+    unchanged_claim,
+    unfit_certificate_request,
+)
 from navarch.apiserver.auth.interface import Attributes
 from navarch.apiserver.storage.watchcache import CacheSet
 from navarch.machinery import trees
@@ -26,6 +36,7 @@ ACCOUNTS = GroupResource("", "serviceaccounts")
 LEASES = GroupResource("coordination.k8s.io", "leases")
 CSI_NODES = GroupResource("storage.k8s.io", "csinodes")
 CLAIMS = GroupResource("", "persistentvolumeclaims")
+VOLUMES = GroupResource("", "persistentvolumes")
 SLICES = GroupResource("resource.k8s.io", "resourceslices")
 CERTIFICATES = GroupResource("certificates.k8s.io", "certificatesigningrequests")
 POD_CERTIFICATES = GroupResource("certificates.k8s.io", "podcertificaterequests")
@@ -65,20 +76,34 @@ class NodeRestriction(BasePlugin):
             LEASES: self._check_lease,
             CSI_NODES: self._check_csi_node,
             CLAIMS: _check_claim,
+            VOLUMES: self._check_volume,
             SLICES: _check_slice,
             CERTIFICATES: _check_certificate,
             POD_CERTIFICATES: self._check_pod_certificate,
         }
 
     def handles(self, request: AdmissionRequest) -> bool:
-        return NODE_GROUP in request.user.groups
+        return NODE_GROUP in request.user.groups or JOINING_NODES in request.user.groups
 
     async def admit(self, request: AdmissionRequest) -> None:
+        if NODE_GROUP not in request.user.groups:
+            self._check_joining(request)
+            return
         if not request.user.name.startswith(NODE_PREFIX):
             raise refuse(request, f'could not determine node from user "{request.user.name}"')
         check = self._checks.get(request.resource)
         if check is not None:
             check(request, request.user.name[len(NODE_PREFIX) :])
+
+    def _check_joining(self, request: AdmissionRequest) -> None:
+        name = _requested_name(request) if request.resource == CERTIFICATES else None
+        if name and self._nodes.get("", node := name.removeprefix(NODE_PREFIX)):
+            why = f'a node "{node}" exists already; choose another --node-name, or first: navarch node remove {node}'
+            raise refuse(request, why)
+
+    def _check_volume(self, request: AdmissionRequest, node: str) -> None:
+        if not is_own_volume(self._caches, request.old, request.object, node):
+            raise refuse(request, f'node "{node}" can only write local volumes for claims that were sent to it')
 
     def _check_pod(self, request: AdmissionRequest, node: str) -> None:
         if request.subresource == "status":
@@ -228,6 +253,8 @@ class NodeRestriction(BasePlugin):
 
 
 def _check_claim(request: AdmissionRequest, node: str) -> None:
+    if request.old and request.object and selects_itself(request.old, request.object, node):
+        return
     if request.subresource != "status":
         raise refuse(request, "may only update PVC status")
     if request.operation != "UPDATE" or request.old is None or request.object is None:
@@ -246,17 +273,21 @@ def _check_slice(request: AdmissionRequest, node: str) -> None:
 
 
 def _check_certificate(request: AdmissionRequest, node: str) -> None:
+    if _requested_name(request) not in (None, f"{NODE_PREFIX}{node}"):
+        raise refuse(request, f"can only create a node CSR with CN=system:node:{node}")
+
+
+def _requested_name(request: AdmissionRequest) -> str | None:
+    """Returns the common name in a new request for a kubelet's certificate; None for any other write."""
     if request.operation != "CREATE" or request.subresource or request.object is None:
-        return
+        return None
     spec = request.object.get("spec") or {}
     if spec.get("signerName") not in (KUBELET_CLIENT, KUBELET_SERVING):
-        return
+        return None
     try:
-        name = common_name(parse(base64.b64decode(spec.get("request", ""))))
+        return common_name(parse(base64.b64decode(spec.get("request", ""))))
     except (ValueError, binascii.Error) as err:
         raise refuse(request, f"unable to parse csr: {err}") from None
-    if name != f"{NODE_PREFIX}{node}":
-        raise refuse(request, f"can only create a node CSR with CN=system:node:{node}")
 
 
 def _labels(obj: Obj) -> dict[str, str]:

@@ -18,6 +18,7 @@ from navarch.apiserver.outbound.reverse_proxy import HOP_BY_HOP, forwarded_heade
 from navarch.apiserver.outbound.service_resolver import Services
 from navarch.apiserver.outbound.webhook_client import WebhookError, trust, why_unanswered
 from navarch.apiserver.request import Request, Response, User
+from navarch.host.files import WatchedFiles
 from navarch.http.client import Answer, Pool, Reachable
 from navarch.machinery.errors import StatusError
 
@@ -60,6 +61,7 @@ class Extensions:
         self._services = services
         self._reachable = reachable
         self._certificate = certificate
+        self._renewed = WatchedFiles(*(certificate or ()))
         self._pools: OrderedDict[tuple[str, int, str, bytes], Pool] = OrderedDict()
 
     def places(self, remote: Remote) -> Sequence[tuple[str, int]]:
@@ -68,6 +70,8 @@ class Extensions:
 
     def pool(self, remote: Remote, place: tuple[str, int]) -> Pool:
         """Raises WebhookError for a caBundle that is none."""
+        if self._renewed.changed():
+            self.close()
         trusted = b"" if remote.insecure else hashlib.sha256(remote.bundle.encode()).digest()
         key = (*place, remote.server_name, trusted)
         pool = self._pools.get(key)

@@ -50,17 +50,17 @@ async def ensure(core: Core, client: Client) -> None:
         )
     await _policy(core, client)
     await apiservices.ensure(core, client)
-    await keep(core, client)
+    await keep(core, client, core.config.advertise_address)
 
 
-async def keep(core: Core, client: Client) -> None:
-    """Creates or mends what has to be right at any time, not at a start alone."""
+async def keep(core: Core, client: Client, address: str) -> None:
+    """Creates or mends what has to be right at any time, not at a start alone. `address` is the advertised one."""
     await _namespaces(core, client)
     today = rfc3339(core.world.now())[:10]
     await _create(core, client, CONFIG_MAPS, {"metadata": {"name": TRACKING}, "data": {"since": today}}, "kube-system")
     await asyncio.gather(flowcontrol.ensure(core, client), client_ca.ensure(core, client))
     await _service_range(core, client)
-    await _kubernetes_service(core, client)
+    await _kubernetes_service(core, client, address)
 
 
 async def _namespaces(core: Core, client: Client) -> None:
@@ -118,7 +118,7 @@ async def _service_range(core: Core, client: Client) -> None:
         await registry.repair()
 
 
-async def _kubernetes_service(core: Core, client: Client) -> None:
+async def _kubernetes_service(core: Core, client: Client, address: str) -> None:
     """The service `kubernetes`, which leads pods to this server."""
     config = core.config
     labels = {"component": "apiserver", "provider": "kubernetes"}
@@ -132,7 +132,7 @@ async def _kubernetes_service(core: Core, client: Client) -> None:
         },
     }
     await _create(core, client, SERVICES, service, "default")
-    if ipaddress.ip_address(config.advertise_address).is_loopback:
+    if ipaddress.ip_address(address).is_loopback:
         return  # no pod could reach it there
     port = {"name": "https", "port": config.advertise_port, "protocol": "TCP"}
     await _keep(
@@ -141,7 +141,7 @@ async def _kubernetes_service(core: Core, client: Client) -> None:
         ENDPOINTS,
         {
             "metadata": {"name": KUBERNETES, "labels": {"endpointslice.kubernetes.io/skip-mirror": "true"}},
-            "subsets": [{"addresses": [{"ip": config.advertise_address}], "ports": [port]}],
+            "subsets": [{"addresses": [{"ip": address}], "ports": [port]}],
         },
         "subsets",
     )
@@ -151,8 +151,8 @@ async def _kubernetes_service(core: Core, client: Client) -> None:
         ENDPOINT_SLICES,
         {
             "metadata": {"name": KUBERNETES, "labels": {SERVICE_NAME: KUBERNETES}},
-            "addressType": ip_family(config.advertise_address),
-            "endpoints": [{"addresses": [config.advertise_address], "conditions": {"ready": True}}],
+            "addressType": ip_family(address),
+            "endpoints": [{"addresses": [address], "conditions": {"ready": True}}],
             "ports": [port],
         },
         "endpoints",

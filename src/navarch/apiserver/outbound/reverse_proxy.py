@@ -12,6 +12,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from navarch.apiserver.request import Request, Response, StreamWriter, Tunnel
+from navarch.host.files import WatchedFiles
 from navarch.http.client import Answer, Pool, Reachable, Stream, relay
 from navarch.http.streaming import pour
 from navarch.machinery import errors
@@ -52,9 +53,13 @@ class Pools:
         self._reachable = reachable
         self._pools: OrderedDict[tuple[str, int, str], Pool] = OrderedDict()
         self._contexts: dict[str, ssl.SSLContext] = {}
+        self._renewed = WatchedFiles(*((kubelets.certificate, kubelets.key) if kubelets else ()))
 
     def get(self, host: str, port: int, trust: str) -> Pool:
         """`trust`: "kubelet" (mutual TLS), "any" (TLS, unverified: pods have no known authority) or "" (plain)."""
+        if self._renewed.changed():
+            self._contexts.clear()
+            self.close()
         key = (host, port, trust)
         pool = self._pools.get(key)
         if pool is None:

@@ -101,8 +101,8 @@ def review(request: Obj, right: str) -> Obj:
     return {**body, "spec": {**who, "resourceAttributes": asked}}
 
 
-def approval(request: Obj, message: str) -> Update:
-    condition = {"type": APPROVED, "status": "True", "reason": "AutoApproved", "message": message}
+def approval(request: Obj, message: str, verdict: str = APPROVED) -> Update:
+    condition = {"type": verdict, "status": "True", "reason": f"Auto{verdict}", "message": message}
     status = request.get("status") or {}
     made = {**request, "status": {**status, "conditions": [*(status.get("conditions") or ()), condition]}}
     return Update(CERTIFICATE_REQUESTS, made, "approval")

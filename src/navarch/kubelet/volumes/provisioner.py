@@ -15,6 +15,7 @@ from typing import TypeAlias
 
 from navarch.api.core.persistentvolumeclaim import class_of
 from navarch.api.storage import matching
+from navarch.api.well_known import LOCAL_PROVISIONER, VOLUME_NODE
 from navarch.client.resources import PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, STORAGE_CLASSES
 from navarch.controlloop.plan import Action, Caches, Create, Delete, Patch, Plan, RecordEvent, Run, Watch
 from navarch.kubelet.volumes import mounting
@@ -22,9 +23,6 @@ from navarch.kubelet.volumes.folders import remove
 from navarch.machinery.quantity import Quantity
 from navarch.machinery.types import Key, Obj, key_of
 
-PROVISIONER = "navarch.io/local"
-NODE = "navarch.io/node"
-"""The annotation of a volume that names its node."""
 FINALIZER = "external-provisioner.volume.kubernetes.io/finalizer"
 NOWHERE = Path("/nonexistent/volumes")
 
@@ -47,7 +45,7 @@ def volume_name(claim: Obj) -> str:
 class LocalProvisioner:
     """Acts for `nodes`. Folders are made below `root`; without one (hollow nodes) there are none."""
 
-    name = PROVISIONER
+    name = LOCAL_PROVISIONER
 
     def __init__(self, nodes: Collection[str], root: Path | None) -> None:
         self._nodes, self._root = nodes, root
@@ -95,7 +93,7 @@ class LocalProvisioner:
     def _provision(self, observed: ObservedClaim) -> Plan:
         claim, meta = observed.claim, observed.claim["metadata"]
         annotations = meta.get("annotations") or {}
-        if annotations.get(matching.PROVISIONER) != PROVISIONER or meta.get("deletionTimestamp"):
+        if annotations.get(matching.PROVISIONER) != LOCAL_PROVISIONER or meta.get("deletionTimestamp"):
             return Plan(reasons=["it is not ours to provision"])
         if observed.volume is not None or observed.storage_class is None:
             return Plan(reasons=["its volume is there" if observed.volume is not None else "its class is gone"])
@@ -151,7 +149,10 @@ class LocalProvisioner:
 
     def _ours(self, volume: Obj) -> bool:
         annotations = volume["metadata"].get("annotations") or {}
-        return annotations.get(matching.PROVISIONED_BY) == PROVISIONER and annotations.get(NODE) in self._nodes
+        return (
+            annotations.get(matching.PROVISIONED_BY) == LOCAL_PROVISIONER
+            and annotations.get(VOLUME_NODE) in self._nodes
+        )
 
     def _reclaim(self, volume: Obj) -> Plan:
         meta = volume["metadata"]
@@ -204,7 +205,7 @@ def _volume(claim: Obj, storage_class: Obj, node: str, folder: Path) -> Obj:
     return {
         "metadata": {
             "name": volume_name(claim),
-            "annotations": {matching.PROVISIONED_BY: PROVISIONER, NODE: node},
+            "annotations": {matching.PROVISIONED_BY: LOCAL_PROVISIONER, VOLUME_NODE: node},
             "finalizers": [FINALIZER] if policy == "Delete" else [],
         },
         "spec": {

@@ -10,9 +10,9 @@ from tests.support.hollow import until
 from tests.support.requests import send
 
 from navarch.client.resources import SECRETS, SERVICE_ACCOUNTS
-from navarch.cluster.config import ClusterConfig
 from navarch.cluster.controlplane import ControlPlane
 from navarch.machinery.errors import StatusError
+from navarch.node.spec import ClusterSpec
 
 WHOAMI = "/apis/authentication.k8s.io/v1/selfsubjectreviews"
 SECRET = {
@@ -29,7 +29,7 @@ async def whoami(server: Any, token: str) -> Any:
 async def test_a_token_secret_is_filled_works_and_ends_with_its_account():
     async with api_server() as server:
         plane = ControlPlane(server)
-        await plane.start(ClusterConfig(), "the CA", scheduler=False)
+        await plane.start(ClusterSpec(), "the CA", scheduler=False)
         try:
             account = await server.system.create(SERVICE_ACCOUNTS, {"metadata": {"name": "robot"}}, "default")
             await server.system.create(SECRETS, SECRET, "default")

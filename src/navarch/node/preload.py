@@ -14,16 +14,17 @@ import tarfile
 import tempfile
 import threading
 import zlib
-from collections.abc import Callable, Generator, Mapping
+from collections.abc import Callable, Generator, Mapping, Sequence
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
 
 import orjson
 
-from navarch.cluster.config import ClusterConfig
-from navarch.cluster.runtime import PAUSE_IMAGE, ctr
 from navarch.host.files import write_atomically
 from navarch.images.recipes import build, fingerprint
+from navarch.node.layout import MachineLayout
+from navarch.node.runtime import PAUSE_IMAGE, ctr
 
 DEFAULT_REGISTRY = "registry-1.docker.io"
 REGISTRY_SECONDS = 2.0
@@ -38,39 +39,53 @@ EXAMPLE_IMAGES = {"busybox": "busybox:latest", "nginx": "nginx:latest"}
 """Recipe -> image name: what is built where no registry can be reached."""
 
 
-def archive(config: ClusterConfig, recipe: str, name: str) -> Path:
+def archive(layout: MachineLayout, recipe: str, name: str) -> Path:
     """The archive of a built image; built now unless an earlier `up` on this machine did, by the same recipes."""
-    path = config.images / f"{recipe}-{fingerprint()}.tar"
+    path = layout.images / f"{recipe}-{fingerprint()}.tar"
     if not path.exists():
         build(recipe, name, path)
     return path
 
 
-def load(config: ClusterConfig, path: Path) -> list[str]:
+def load(layout: MachineLayout, path: Path) -> list[str]:
     """Imports an OCI or docker archive, compressed or not, into the cluster's runtime; returns its images' whole names.
 
     The names are remembered: no registry can refresh such an image, so imagePullPolicy Always is content with it.
     Raises RuntimeError and OSError."""
-    with _plain(path, config.state) as plain:
+    with _plain(path, layout.state) as plain:
         if not tarfile.is_tarfile(plain):
             raise RuntimeError("it is no archive of images, as `docker save IMAGE > FILE` makes one")
-        found = _imported(config, plain) or _imported(
-            config, plain, "--digests"
+        found = _imported(layout, plain) or _imported(
+            layout, plain, "--digests"
         )  # an image without a name has its digest
-    names = [_renamed(config, name, digest) for name, digest in found.items()]
-    _remember(config, [name for name in names if name != PAUSE_IMAGE])
+    names = [_renamed(layout, name, digest) for name, digest in found.items()]
+    _remember(layout, [name for name in names if name != PAUSE_IMAGE])
     return names
 
 
-def _imported(config: ClusterConfig, path: Path, *options: str) -> dict[str, str]:
+def load_into_all(layouts: Sequence[MachineLayout], path: Path) -> list[str]:
+    """Loads an archive into several nodes at once, as `load` does."""
+    with _plain(path, layouts[0].state) as plain, ThreadPoolExecutor(4) as threads:
+        return [*threads.map(lambda layout: load(layout, plain), layouts)].pop()
+
+
+def copy_loaded(source: MachineLayout, target: MachineLayout) -> None:
+    """Gives a node the images that were loaded into another by hand, and that it lacks. Raises RuntimeError and OSError."""
+    if missing := sorted({*loaded(source)} - {*loaded(target)}):
+        with tempfile.NamedTemporaryFile(dir=target.state, prefix=".image-") as file:
+            ctr(source, "images", "export", file.name, *missing, timeout=IMPORT_SECONDS)
+            load(target, Path(file.name))
+
+
+def _imported(layout: MachineLayout, path: Path, *options: str) -> dict[str, str]:
     """Name -> digest of what was in an archive."""
     command = ("images", "import", *options, str(path))
     try:  # containerd 2 has two ways; only the older one tells the names
-        printed = ctr(config, *command[:2], "--local", *command[2:], timeout=IMPORT_SECONDS)
+        printed = ctr(layout, *command[:2], "--local", *command[2:], timeout=IMPORT_SECONDS)
     except RuntimeError as error:
         if "not defined: -local" not in str(error):
             raise
-        printed = ctr(config, *command, timeout=IMPORT_SECONDS)
+        printed = ctr(layout, *command, timeout=IMPORT_SECONDS)
     lines = [line.split() for line in printed.splitlines() if line.startswith("unpacking ")]
     return {words[1]: words[2].partition(")")[0].strip("(") for words in lines}
 
@@ -94,7 +109,7 @@ def _plain(path: Path, directory: Path) -> Generator[Path]:
         yield Path(plain.name)
 
 
-def _renamed(config: ClusterConfig, name: str, digest: str) -> str:
+def _renamed(layout: MachineLayout, name: str, digest: str) -> str:
     """The image's whole name; its digest is one as well. An OCI archive may call it `app:1`, which the runtime would keep as
     it is, and then find the image by no name at all."""
     from navarch.machinery.image_names import normalised
@@ -105,44 +120,44 @@ def _renamed(config: ClusterConfig, name: str, digest: str) -> str:
     except ValueError:
         return name
     for other in {whole, by_digest} - {name}:
-        ctr(config, "images", "tag", "--force", name, other)
+        ctr(layout, "images", "tag", "--force", name, other)
     if whole != name:
-        ctr(config, "images", "remove", name)
+        ctr(layout, "images", "remove", name)
     return whole
 
 
-def load_pause(config: ClusterConfig) -> None:
+def load_pause(layout: MachineLayout) -> None:
     """The sandbox image must be there before the first pod."""
-    present = ctr(config, "images", "list", "--quiet", f"name=={PAUSE_IMAGE}")
+    present = ctr(layout, "images", "list", "--quiet", f"name=={PAUSE_IMAGE}")
     if PAUSE_IMAGE not in present.split():
-        load(config, archive(config, "pause", PAUSE_IMAGE))
+        load(layout, archive(layout, "pause", PAUSE_IMAGE))
 
 
-def loaded(config: ClusterConfig) -> list[str]:
+def loaded(layout: MachineLayout) -> list[str]:
     """Names of the images that were loaded by hand."""
     try:
-        return orjson.loads(config.loaded_images.read_bytes())
+        return orjson.loads(layout.loaded_images.read_bytes())
     except FileNotFoundError:
         return []
 
 
-def _remember(config: ClusterConfig, names: list[str]) -> None:
-    with open(config.state / ".images.lock", "w") as lock:
+def _remember(layout: MachineLayout, names: list[str]) -> None:
+    with open(layout.state / ".images.lock", "w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
-        write_atomically(config.loaded_images, orjson.dumps(sorted({*loaded(config), *names})), 0o644)
+        write_atomically(layout.loaded_images, orjson.dumps(sorted({*loaded(layout), *names})), 0o644)
 
 
-def registry_reachable(config: ClusterConfig) -> bool:
+def registry_reachable(layout: MachineLayout) -> bool:
     """Whether the default image registry answers: the smallest example image is pulled, which also saves a wait later."""
     import asyncio
 
     from navarch.kubelet.cri import connect
 
-    if not _other_ways(config) and not _found(DEFAULT_REGISTRY, 443, REGISTRY_SECONDS):
+    if not _other_ways(layout) and not _found(DEFAULT_REGISTRY, 443, REGISTRY_SECONDS):
         return False
 
     async def pull() -> bool:
-        async with connect(config.containerd_socket) as cri:
+        async with connect(layout.containerd_socket) as cri:
             try:
                 await asyncio.wait_for(cri.pull_image("busybox"), 30)
                 return True
@@ -152,10 +167,10 @@ def registry_reachable(config: ClusterConfig) -> bool:
     return asyncio.run(pull())
 
 
-def _other_ways(config: ClusterConfig) -> bool:
+def _other_ways(layout: MachineLayout) -> bool:
     """Whether the runtime was told of mirrors or proxies: the registry itself need not be in sight then."""
     proxies = ("HTTPS_PROXY", "https_proxy", "HTTP_PROXY", "http_proxy")
-    return any(name in os.environ for name in proxies) or any((config.state / "registries").glob("*"))
+    return any(name in os.environ for name in proxies) or any(layout.registries.glob("*"))
 
 
 def _found(host: str, port: int, seconds: float) -> bool:

@@ -6,29 +6,29 @@ import subprocess
 
 import orjson
 
-from navarch.cluster import crun
-from navarch.cluster.config import ClusterConfig
 from navarch.host.files import write_atomically
 from navarch.host.platform import cni_directory, program
 from navarch.kubelet import apparmor
 from navarch.kubelet.cgroup_tree import SYSTEMD
+from navarch.node import crun
+from navarch.node.layout import MachineLayout
 
 PAUSE_IMAGE = "navarch.local/pause:1"
 """The sandbox image: always loaded, never pulled."""
 
 
-def containerd_config(config: ClusterConfig, cni_bin: str, crun_path: str) -> str:
+def containerd_config(layout: MachineLayout, cni_bin: str, crun_path: str) -> str:
     """containerd's config.toml (version 2, understood by 1.6 to 2.x through migration)."""
     return f"""\
 version = 2
-root = "{config.state}/containerd"
-state = "{config.run}/containerd"
+root = "{layout.state}/containerd"
+state = "{layout.run}/containerd"
 oom_score = 0
 disabled_plugins = ["io.containerd.internal.v1.opt", "io.containerd.snapshotter.v1.btrfs",
   "io.containerd.snapshotter.v1.zfs", "io.containerd.snapshotter.v1.aufs", "io.containerd.snapshotter.v1.devmapper"]
 
 [grpc]
-  address = "{config.containerd_socket}"
+  address = "{layout.containerd_socket}"
 
 [plugins."io.containerd.grpc.v1.cri"]
   sandbox_image = "{PAUSE_IMAGE}"
@@ -46,58 +46,58 @@ disabled_plugins = ["io.containerd.internal.v1.opt", "io.containerd.snapshotter.
       runtime_type = "io.containerd.runc.v2"
       [plugins."io.containerd.grpc.v1.cri".containerd.runtimes.crun.options]
         BinaryName = "{crun_path}"
-        SystemdCgroup = {_toml(config.cgroup_driver == SYSTEMD)}
-        Root = "{config.run}/crun"
+        SystemdCgroup = {_toml(layout.cgroup_driver == SYSTEMD)}
+        Root = "{layout.run}/crun"
   [plugins."io.containerd.grpc.v1.cri".cni]
     bin_dir = "{cni_bin}"
-    conf_dir = "{config.state}/cni"
+    conf_dir = "{layout.state}/cni"
   [plugins."io.containerd.grpc.v1.cri".registry]
-    config_path = "{config.state}/registries"
+    config_path = "{layout.registries}"
 """
 
 
-def cni_config(config: ClusterConfig, pod_cidr: str) -> bytes:
+def cni_config(layout: MachineLayout, pod_cidr: str) -> bytes:
     """The pod network of one node: a bridge, with addresses from the node's share of the pod range."""
     bridge = {
         "type": "bridge",
-        "bridge": config.bridge,
+        "bridge": layout.bridge,
         "isGateway": True,
         "isDefaultGateway": True,
         "hairpinMode": True,
         "ipMasq": False,
         "ipam": {
             "type": "host-local",
-            "dataDir": f"{config.run}/ipam",
+            "dataDir": f"{layout.run}/ipam",
             "ranges": [[{"subnet": pod_cidr}]],
         },
     }
     return orjson.dumps(
-        {"cniVersion": "0.4.0", "name": f"navarch-{config.name}", "plugins": [bridge]}, option=orjson.OPT_INDENT_2
+        {"cniVersion": "0.4.0", "name": f"navarch-{layout.name}", "plugins": [bridge]}, option=orjson.OPT_INDENT_2
     )
 
 
-def write_configuration(config: ClusterConfig) -> None:
+def write_configuration(layout: MachineLayout) -> None:
     """Everything containerd reads at start; the CNI chain follows once the node knows its pod range."""
-    (config.state / "registries").mkdir(parents=True, exist_ok=True)
-    (config.state / "cni").mkdir(parents=True, exist_ok=True)
-    text = containerd_config(config, str(cni_directory()), crun.command(config))
-    write_atomically(config.state / "containerd.toml", text, 0o644)
+    layout.registries.mkdir(parents=True, exist_ok=True)
+    (layout.state / "cni").mkdir(parents=True, exist_ok=True)
+    text = containerd_config(layout, str(cni_directory()), crun.command(layout))
+    write_atomically(layout.state / "containerd.toml", text, 0o644)
 
 
-def write_cni(config: ClusterConfig, pod_cidr: str) -> None:
+def write_cni(layout: MachineLayout, pod_cidr: str) -> None:
     """Leaves a file that is as it should be alone: the runtime reads every new one."""
-    path, wanted = config.state / "cni" / "10-navarch.conflist", cni_config(config, pod_cidr)
+    path, wanted = layout.state / "cni" / "10-navarch.conflist", cni_config(layout, pod_cidr)
     if not path.exists() or path.read_bytes() != wanted:
         write_atomically(path, wanted, 0o644)
 
 
-def containerd_command(config: ClusterConfig) -> list[str]:
-    return [program("containerd"), "--config", str(config.state / "containerd.toml")]
+def containerd_command(layout: MachineLayout) -> list[str]:
+    return [program("containerd"), "--config", str(layout.state / "containerd.toml")]
 
 
-def ctr(config: ClusterConfig, *arguments: str, timeout: float = 120) -> str:
+def ctr(layout: MachineLayout, *arguments: str, timeout: float = 120) -> str:
     """Runs containerd's own client in the namespace of the CRI; returns what it prints. Raises on failure."""
-    command = [program("ctr"), "--address", str(config.containerd_socket), "--namespace", "k8s.io", *arguments]
+    command = [program("ctr"), "--address", str(layout.containerd_socket), "--namespace", "k8s.io", *arguments]
     try:
         done = subprocess.run(command, capture_output=True, text=True, timeout=timeout, check=False)
     except subprocess.TimeoutExpired:

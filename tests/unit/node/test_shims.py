@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from navarch.cluster import shims
+from navarch.node import shims
 
 
 def test_sockets_of_killed_shims_go_and_others_stay(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -15,10 +15,10 @@ import time
 from collections.abc import Collection, Iterable
 from pathlib import Path
 
-from navarch.cluster import runtime
-from navarch.cluster.config import ClusterConfig
 from navarch.host.supervisor import Process
 from navarch.kubelet.volumes import mounting
+from navarch.node import runtime
+from navarch.node.layout import MachineLayout
 
 KILL_SECONDS = 5.0
 SOCKETS = Path("/run/containerd/s")
@@ -27,21 +27,21 @@ LISTEN_SECONDS = 1.0
 """A socket that is younger may belong to a shim that does not listen yet."""
 
 
-def running(config: ClusterConfig) -> dict[str, Process]:
+def running(layout: MachineLayout) -> dict[str, Process]:
     """This cluster's shims by the id of their sandbox."""
     found: dict[str, Process] = {}
     for entry in Path("/proc").iterdir():
         with contextlib.suppress(OSError, ValueError):
             words = (entry / "cmdline").read_bytes().decode(errors="replace").split("\0")
-            ours = "containerd-shim" in words[0] and str(config.containerd_socket) in words
+            ours = "containerd-shim" in words[0] and str(layout.containerd_socket) in words
             if ours and (process := Process.of(int(entry.name))):
                 found[words[words.index("-id") + 1]] = process
     return found
 
 
-def end_all(config: ClusterConfig) -> None:
+def end_all(layout: MachineLayout) -> None:
     """Ends all shims; the sockets of those that were killed before go, too."""
-    _end(running(config).values(), _bundles(config).glob("*"))
+    _end(running(layout).values(), _bundles(layout).glob("*"))
     remove_dead(SOCKETS)
 
 
@@ -71,17 +71,17 @@ def _end(shims: Collection[Process], bundles: Iterable[Path]) -> None:
             os.unlink(address)
 
 
-def end_forgotten(config: ClusterConfig, known: Iterable[str]) -> list[str]:
+def end_forgotten(layout: MachineLayout, known: Iterable[str]) -> list[str]:
     """Ends the shims of sandboxes that containerd does not have (any more); returns their ids. `known`: sandboxes that it has
     for certain."""
-    suspects = {id: shim for id, shim in running(config).items() if id not in set(known)}
+    suspects = {id: shim for id, shim in running(layout).items() if id not in set(known)}
     if not suspects:
         return []
     listed = set(
-        runtime.ctr(config, "containers", "ls", "-q").split()
+        runtime.ctr(layout, "containers", "ls", "-q").split()
     )  # after the shims: it knows them before they start
     forgotten = {id: shim for id, shim in suspects.items() if id not in listed}
-    bundles = [_bundles(config) / id for id in forgotten]
+    bundles = [_bundles(layout) / id for id in forgotten]
     _end(forgotten.values(), bundles)
     for bundle in bundles:
         mounting.unmount_below(bundle)
@@ -101,8 +101,8 @@ def kill(processes: Iterable[Process]) -> None:
         time.sleep(0.02 if left else 0)
 
 
-def _bundles(config: ClusterConfig) -> Path:
-    return config.run / "containerd" / "io.containerd.runtime.v2.task" / "k8s.io"
+def _bundles(layout: MachineLayout) -> Path:
+    return layout.run / "containerd" / "io.containerd.runtime.v2.task" / "k8s.io"
 
 
 def _children(process: Process) -> list[Process]:

@@ -8,9 +8,9 @@ import re
 import shlex
 import subprocess
 
-from navarch.cluster.config import ClusterConfig
 from navarch.host.files import write_atomically
 from navarch.host.platform import program
+from navarch.node.layout import MachineLayout
 
 GIVES_HOME = (1, 20)
 """The first release that does it itself."""
@@ -32,15 +32,15 @@ exec CRUN "$@"
 """
 
 
-def command(config: ClusterConfig) -> str:
+def command(layout: MachineLayout) -> str:
     """The path of what containerd runs as crun."""
     crun = program("crun")
     told = subprocess.run([crun, "--version"], capture_output=True, text=True, timeout=10, check=False).stdout
     version = re.match(r"crun version (\d+)\.(\d+)", told)
     if not version or (int(version[1]), int(version[2])) >= GIVES_HOME:
         return crun
-    path = config.state / "crun"
-    tasks = config.run / "containerd/io.containerd.runtime.v2.task/k8s.io"
+    path = layout.state / "crun"
+    tasks = layout.run / "containerd/io.containerd.runtime.v2.task/k8s.io"
     text = SCRIPT.replace("TASKS", shlex.quote(os.fspath(tasks))).replace("CRUN", shlex.quote(crun))
     write_atomically(path, text, 0o755)
     return str(path) if os.access(path, os.X_OK) else crun  # nothing runs from some file systems

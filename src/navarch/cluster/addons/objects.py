@@ -1,0 +1,123 @@
+"""The objects that a cluster has before its first request: rights of administrators and nodes, its spec, and a storage class."""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from collections.abc import Iterator
+from contextlib import suppress
+
+from navarch.api.well_known import JOINING_NODES, LOCAL_PROVISIONER
+from navarch.client.interface import Client, Resource
+from navarch.client.resources import CONFIG_MAPS, STORAGE_CLASSES
+from navarch.cluster.pki import ADMINISTRATORS, KUBELET_CLIENT
+from navarch.host import config_file
+from navarch.machinery.errors import StatusError
+from navarch.machinery.types import Obj
+from navarch.node.identity import GROUP as NODES
+from navarch.node.spec import CONFIG_MAP, CONFIG_MAP_FIELD, ClusterSpec
+
+log = logging.getLogger(__name__)
+
+RBAC = "rbac.authorization.k8s.io"
+CLUSTER_ROLES = Resource(RBAC, "v1", "clusterroles", namespaced=False)
+CLUSTER_ROLE_BINDINGS = Resource(RBAC, "v1", "clusterrolebindings", namespaced=False)
+ROLES, ROLE_BINDINGS = Resource(RBAC, "v1", "roles"), Resource(RBAC, "v1", "rolebindings")
+NODE_NETWORK, LOCAL_VOLUMES, NODE_CONFIG = "navarch:node-network", "navarch:local-volumes", "navarch:node-config"
+ADDON_MANAGER = "system:addon-manager"
+"""The user that the controllers of add-ons act as."""
+REQUESTS = "system:certificates.k8s.io:certificatesigningrequests"
+
+
+def _rule(group: str, resources: str, verbs: str = "get list watch") -> Obj:
+    return {"apiGroups": [group], "resources": resources.split(), "verbs": verbs.split()}
+
+
+RULES = {
+    NODE_NETWORK: [
+        _rule("", "namespaces nodes pods services", "list watch"),
+        _rule("discovery.k8s.io", "endpointslices", "list watch"),
+        _rule("networking.k8s.io", "networkpolicies servicecidrs", "list watch"),
+        _rule("policy.networking.k8s.io", "clusternetworkpolicies", "list watch"),
+    ],
+    LOCAL_VOLUMES: [  # NodeRestriction keeps each node to its own
+        _rule("", "persistentvolumes", "list watch create patch delete"),
+        _rule("", "persistentvolumeclaims", "list watch patch"),
+        _rule("", "persistentvolumeclaims/status", "patch"),
+        _rule("storage.k8s.io", "storageclasses", "list watch"),
+    ],
+    "navarch:addon-manager": [
+        _rule("", "services endpoints", "create patch"),
+        _rule("discovery.k8s.io", "endpointslices", "create patch delete"),
+        _rule("certificates.k8s.io", "certificatesigningrequests/approval", "update"),
+        _rule("certificates.k8s.io", "signers", "approve") | {"resourceNames": ["kubernetes.io/kubelet-serving"]},
+    ],
+}
+"""Cluster roles for what a node does besides being a kubelet, and for the add-ons."""
+BINDINGS = {
+    ADMINISTRATORS: ("cluster-admin", "Group", ADMINISTRATORS),
+    "navarch:apiserver-kubelet-client": ("system:kubelet-api-admin", "User", KUBELET_CLIENT),
+    "navarch:kubelet-bootstrap": ("system:node-bootstrapper", "Group", JOINING_NODES),
+    "navarch:node-autoapprove-bootstrap": (f"{REQUESTS}:nodeclient", "Group", JOINING_NODES),
+    "navarch:node-autoapprove-certificate-rotation": (f"{REQUESTS}:selfnodeclient", "Group", NODES),
+    NODE_NETWORK: (NODE_NETWORK, "Group", NODES),
+    LOCAL_VOLUMES: (LOCAL_VOLUMES, "Group", NODES),
+    "navarch:addon-manager": ("navarch:addon-manager", "User", ADDON_MANAGER),
+}
+"""Name -> the cluster role, and who has it. The first five are as kubeadm makes them."""
+STANDARD: Obj = {
+    "apiVersion": "storage.k8s.io/v1",
+    "kind": "StorageClass",
+    "metadata": {"name": "standard", "annotations": {"storageclass.kubernetes.io/is-default-class": "true"}},
+    "provisioner": LOCAL_PROVISIONER,
+    "reclaimPolicy": "Delete",
+    "volumeBindingMode": "WaitForFirstConsumer",
+    "allowVolumeExpansion": True,
+}
+GIVEN_ONCE: tuple[tuple[Resource, Obj], ...] = ((STORAGE_CLASSES, STANDARD),)
+"""A fresh cluster gets these; who changes or deletes one does so for good."""
+
+
+def kept(spec: ClusterSpec) -> Iterator[tuple[Resource, Obj]]:
+    """Yields the objects that are put right at every start."""
+    for name, rules in RULES.items():
+        yield CLUSTER_ROLES, {"metadata": {"name": name}, "rules": rules}
+    for name, (role, kind, who) in BINDINGS.items():
+        binding = {"roleRef": _reference("ClusterRole", role), "subjects": [_reference(kind, who)]}
+        yield CLUSTER_ROLE_BINDINGS, {"metadata": {"name": name}, **binding}
+    metadata = {"name": NODE_CONFIG, "namespace": CONFIG_MAP.namespace}
+    rule = _rule("", "configmaps") | {"resourceNames": [CONFIG_MAP.name, "coredns"]}
+    readers = [_reference("Group", NODES), _reference("Group", JOINING_NODES)]
+    yield ROLES, {"metadata": metadata, "rules": [rule]}
+    yield ROLE_BINDINGS, {"metadata": metadata, "roleRef": _reference("Role", NODE_CONFIG), "subjects": readers}
+    yield CONFIG_MAPS, {"metadata": CONFIG_MAP._asdict(), "data": {CONFIG_MAP_FIELD: config_file.encode(spec)}}
+
+
+def _reference(kind: str, name: str) -> Obj:
+    return {"apiGroup": RBAC, "kind": kind, "name": name}
+
+
+async def publish(api: Client, spec: ClusterSpec) -> None:
+    """Writes what is missing or differs. A cluster is fresh until it has the role of local volumes."""
+    if await _find(api, CLUSTER_ROLES, {"name": LOCAL_VOLUMES}) is None:
+        await asyncio.gather(*(_ensure(api, *each) for each in GIVEN_ONCE))
+    await asyncio.gather(*(_ensure(api, *each) for each in kept(spec)))
+
+
+async def _ensure(api: Client, resource: Resource, wanted: Obj) -> None:
+    """A refusal, by somebody's webhook perhaps, does not keep the control plane from starting."""
+    metadata = wanted["metadata"]
+    try:
+        found = await _find(api, resource, metadata)
+        if found is None:
+            await api.create(resource, wanted, metadata.get("namespace", ""))
+        elif (better := {**found, **wanted, "metadata": found["metadata"]}) != found:
+            await api.update(resource, better, metadata.get("namespace", ""))
+    except StatusError as error:
+        log.warning("%s %s is not as it should be: %s", resource.plural, metadata["name"], error)
+
+
+async def _find(api: Client, resource: Resource, metadata: Obj) -> Obj | None:
+    with suppress(StatusError):
+        return await api.get(resource, metadata["name"], metadata.get("namespace", ""))
+    return None

@@ -1,0 +1,136 @@
+"""The control plane process of a real cluster: `controlplane.py` with the cluster's files and add-ons.
+
+Once an hour, and at SIGHUP, it reads cluster.json again, renews certificates that are due, and listens where the file says.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import gc
+import logging
+import signal
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from navarch.api import features
+from navarch.apiserver.config import ApiServerConfig
+from navarch.apiserver.outbound.reverse_proxy import KubeletAccess
+from navarch.apiserver.server import ApiServer
+from navarch.cluster import listen_address, pki, state
+from navarch.cluster.addons import objects
+from navarch.cluster.apiserver_files import AccessFiles, with_front_proxy
+from navarch.cluster.component_server import Serving
+from navarch.cluster.config import NODE_PORT_RANGE, ClusterConfig
+from navarch.cluster.controlplane import ApiProcess, ControlPlane, ServingConfig, done_before
+from navarch.http.tls import TlsConfig
+from navarch.machinery.clock import RealWorld
+
+if TYPE_CHECKING:
+    from navarch.controllers.registry import Entry
+
+log = logging.getLogger(__name__)
+REFRESH_SECONDS = 3600.0
+
+
+def server_config(config: ClusterConfig, paths: pki.Paths) -> ApiServerConfig:
+    """Raises BadFile."""
+    advertised = listen_address.advertised(config)
+    server = ApiServerConfig(
+        flags={
+            "advertise-address": advertised,
+            "bind-address": config.bind_address,
+            "secure-port": str(config.api_port),
+            "service-cluster-ip-range": ",".join(config.spec.service_cidrs),
+            "service-node-port-range": "-".join(map(str, NODE_PORT_RANGE)),
+        },
+        features=features.parse(config.feature_gates, config.runtime_config, config.kubernetes_version),
+        service_cidrs=config.spec.service_cidrs,
+        node_port_range=NODE_PORT_RANGE,
+        advertise_address=advertised,
+        free_node_ports=config.free_node_ports,
+        advertise_port=config.api_port,
+        client_ca_pem=paths.ca_cert.read_bytes(),
+        kubelets=KubeletAccess(certificate=paths.kubelet_client.cert, key=paths.kubelet_client.key, ca=paths.ca_cert),
+        token_key_pem=paths.sa_key.read_bytes(),
+    )
+    return with_front_proxy(AccessFiles.at(config.layout.state, config.layout.logs).applied(server), paths)
+
+
+class ControlPlaneProcess:
+    def __init__(self, config: ClusterConfig) -> None:
+        """Raises BadFile."""
+        self._config, self._world = config, RealWorld()
+        self._paths = pki.ensure(config)
+        self._names = pki.names_in(self._paths.apiserver.cert)
+        self._server_config = server_config(config, self._paths)
+        self._hangup = asyncio.Event()
+
+    async def run(self, stop_event: asyncio.Event) -> None:
+        """Serves until the event is set."""
+        config, pair = self._config, self._paths.apiserver
+        asyncio.get_running_loop().add_signal_handler(signal.SIGHUP, self._hangup.set)
+        listen_address.hold_address(config)
+        serving = ServingConfig(
+            host=listen_address.addresses(config), port=config.api_port, certificate=pair.cert, key=pair.key
+        )
+        api = await ApiProcess.start(serving, self._server_config, config.database, self._world, self._publish)
+        log.info("API server ready at port %d", api.port)
+        plane = ControlPlane(api.server)
+        try:
+            await done_before(stop_event, self._serve(api, plane))
+        finally:
+            await plane.stop()
+            await api.stop()
+
+    async def _publish(self, server: ApiServer) -> None:
+        await objects.publish(server.system, self._config.spec)
+
+    async def _serve(self, api: ApiProcess, plane: ControlPlane) -> None:
+        spec, layout, paths = self._config.spec, self._config.layout, self._paths
+        root_ca, tls = paths.ca_cert.read_text(), TlsConfig(certificate=paths.apiserver.cert, key=paths.apiserver.key)
+        host = listen_address.EVERYWHERE[spec.families[0]]
+        manager, scheduler = (
+            Serving(host, layout.controller_manager_port, tls),
+            Serving(host, layout.scheduler_port, tls),
+        )
+        await plane.serve(manager, scheduler, root_ca.encode())
+        await plane.start(spec, root_ca, signing=paths.authority(), more=self._own_controllers())
+        gc.collect()
+        gc.freeze()
+        log.info("controllers and scheduler run")
+        while True:
+            with contextlib.suppress(TimeoutError):
+                await asyncio.wait_for(self._hangup.wait(), REFRESH_SECONDS)
+            self._hangup.clear()
+            try:
+                await self._refresh(api)
+            except (OSError, ValueError) as error:
+                log.error("certificates and addresses stay as they are: %s", error)
+
+    def _own_controllers(self) -> list[Entry]:
+        """Returns the controllers that only a real cluster has. They are imported while the API server answers already."""
+        from navarch.cluster.addons.services import AddonServiceController
+        from navarch.controllers.certificates.serving_approver import Reserved, ServingApprovingController
+        from navarch.controllers.registry import Entry
+
+        spec, first = self._config.spec, self._config.node_name
+        return [
+            Entry(AddonServiceController(spec, first, self._world), objects.ADDON_MANAGER),
+            Entry(
+                ServingApprovingController(lambda: Reserved(first, self._names, spec.cidrs)), objects.ADDON_MANAGER, 1
+            ),
+        ]
+
+    async def _refresh(self, api: ApiProcess) -> None:
+        kept = state.load(self._config.layout)
+        if kept is None:
+            return
+        config = replace(self._config, bind_address=kept.bind_address, api_names=kept.api_names)
+        await asyncio.to_thread(pki.ensure, kept)
+        self._names = pki.names_in(self._paths.apiserver.cert)
+        if config.bind_address != self._config.bind_address:
+            await api.listener.move(listen_address.addresses(config))
+        self._config = config
+        api.server.advertise(await asyncio.to_thread(listen_address.advertised, config))
+        await self._publish(api.server)

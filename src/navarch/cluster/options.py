@@ -1,0 +1,153 @@
+"""Turns the options of `navarch up` into a cluster's configuration: that of a new one, or a changed one."""
+
+from __future__ import annotations
+
+import itertools
+from collections.abc import Sequence
+from dataclasses import dataclass, fields, replace
+from pathlib import Path
+from typing import Any
+
+from navarch.cluster import ranges, state
+from navarch.cluster.config import ClusterConfig
+from navarch.cluster.errors import ClusterError
+from navarch.host import hostname, ports
+from navarch.node.layout import MachineLayout
+
+FIRST_API_PORT = 6443
+FAMILIES = {"ipv4": (4,), "ipv6": (6,), "dual": (4, 6)}
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Options:
+    """None is as it is, or the default of a new cluster. But for the last two, each sets the field of its name in the
+    configuration, its spec or its layout."""
+
+    api_port: int | None = None
+    bind_address: str | None = None
+    feature_gates: str | None = None
+    runtime_config: str | None = None
+    kubernetes_version: str | None = None
+    node_ips: tuple[str, ...] | None = None
+    pod_cidrs: tuple[str, ...] | None = None
+    service_cidrs: tuple[str, ...] | None = None
+    load_balancer_pool: tuple[str, ...] | None = None
+    encrypted: bool | None = None
+    hardened: bool | None = None
+    resolv_conf: Path | None = None
+    cgroup_driver: str | None = None
+    ip_family: str | None = None
+    nodes: int | None = None
+
+
+def created(place: MachineLayout, options: Options = Options()) -> ClusterConfig:
+    """Returns a new cluster's configuration, with address ranges and ports that nothing else here uses. Raises ClusterError."""
+    layout = state.new_layout(place)
+    config = _with(ClusterConfig(layout=layout, node_name=hostname.node_name()), options)
+    asked = options.pod_cidrs or (), options.service_cidrs or ()
+    chosen = ranges.choose(_families(options), layout.index, state.taken_ranges(place), *asked)
+    spec = replace(
+        config.spec, pod_cidrs=chosen.pods, service_cidrs=chosen.services, load_balancer_cidrs=chosen.load_balancers
+    )
+    config = replace(config, spec=spec, link_cidrs=chosen.link)
+    if options.api_port is None:
+        return replace(config, api_port=_free_port(FIRST_API_PORT + layout.index, config.bind_address))
+    _judge_port(config)
+    return config
+
+
+def changed(config: ClusterConfig, options: Options) -> ClusterConfig:
+    """Returns an existing cluster's configuration with what is asked of it. Raises ClusterError for what cannot change."""
+    spec = config.spec
+    ip_family = next(name for name, families in FAMILIES.items() if set(families) == set(spec.families))
+    fixed: tuple[tuple[str, Sequence[str | None], Sequence[str]], ...] = (
+        ("--pod-cidr", options.pod_cidrs or (), spec.pod_cidrs),
+        ("--service-cidr", options.service_cidrs or (), spec.service_cidrs),
+        ("--ip-family", [options.ip_family], [ip_family]),
+        ("--cgroup-driver", [options.cgroup_driver], [config.layout.cgroup_driver]),
+    )
+    for option, wanted, now in fixed:
+        if any(each and each not in now for each in wanted):
+            raise ClusterError(
+                f"{option}: cluster {config.name} has {','.join(now)}, which its pods and Services rest on; "
+                f"`navarch down --name {config.name}` first, or choose another --name"
+            )
+    new = _with(config, replace(options, pod_cidrs=None, service_cidrs=None))
+    if new.api_port != config.api_port:
+        _judge_port(new)
+    return new
+
+
+def differences(old: ClusterConfig, new: ClusterConfig) -> dict[str, Any]:
+    """Returns the options that make one configuration of the other, by their fields' names; the number of nodes is left out."""
+    return {
+        field.name: value
+        for before, after in ((old, new), (old.spec, new.spec), (old.layout, new.layout))
+        for field in fields(after)
+        if field.name in Options.__dataclass_fields__
+        if (value := getattr(after, field.name)) != getattr(before, field.name)
+    }
+
+
+def _families(options: Options) -> tuple[int, ...]:
+    """Returns the families that are asked for, else those of the given ranges, else those that the machine has."""
+    given = tuple(dict.fromkeys(map(hostname.family, (*(options.service_cidrs or ()), *(options.pod_cidrs or ())))))
+    wanted = FAMILIES[options.ip_family] if options.ip_family else given or hostname.families()
+    if 6 in wanted and 6 not in map(hostname.family, hostname.addresses()):
+        raise ClusterError("--ip-family: this machine has no IPv6 address; give it one, or choose --ip-family ipv4")
+    return given if set(given) == set(wanted) else wanted
+
+
+def _with(config: ClusterConfig, options: Options) -> ClusterConfig:
+    def asked(part: Any) -> dict[str, Any]:
+        return {
+            field.name: value for field in fields(part) if (value := getattr(options, field.name, None)) is not None
+        }
+
+    layout = replace(config.layout, **asked(config.layout))
+    new = replace(
+        config,
+        spec=replace(config.spec, **asked(config.spec)),
+        layout=replace(layout, resolv_conf=layout.resolv_conf.absolute()),
+        local_nodes=_local_nodes(config, options.nodes),
+        **asked(config),
+    )
+    if new.feature_gates or new.runtime_config:
+        from navarch.api import features  # lazily: most clusters have neither, and start sooner
+
+        try:
+            features.parse(new.feature_gates, new.runtime_config, new.kubernetes_version)
+        except ValueError as error:
+            raise ClusterError(str(error)) from None
+    return new
+
+
+def _local_nodes(config: ClusterConfig, wanted: int | None) -> tuple[int, ...]:
+    nodes = config.nodes
+    more = (wanted or len(nodes)) - len(nodes)
+    if more < 0:
+        raise ClusterError(
+            f"--nodes: cluster {config.name} has {len(nodes)} on this machine, which may hold pods and volumes; "
+            f"take them away by name: navarch node remove {nodes[-1].name}"
+        )
+    free = (number for number in itertools.count(2) if number not in config.local_nodes)
+    return tuple(sorted([*config.local_nodes, *itertools.islice(free, more)]))
+
+
+def _judge_port(config: ClusterConfig) -> None:
+    port = config.api_port
+    if not ports.is_free(port, config.bind_address):
+        raise ClusterError(
+            f"--api-port: {ports.holder(port)} listens at port {port} already; "
+            "choose another, or leave the option out for a free one"
+        )
+    for what, taken in {**config.layout.node_ports, **config.layout.control_ports}.items():
+        if taken == port:
+            raise ClusterError(f"--api-port: {port} is the port of this cluster's {what}; choose another")
+
+
+def _free_port(first: int, address: str) -> int:
+    found = next((port for port in range(first, first + 1000) if ports.is_free(port, address)), 0)
+    if not found:
+        raise ClusterError(f"no free port from {first} on for the API server; free one, or choose one with --api-port")
+    return found

@@ -1,0 +1,216 @@
+"""A node's process: the kubelet, the pod network, the service proxy and cluster DNS, all with the node's one identity."""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import os
+from collections.abc import Callable
+from contextlib import suppress
+from dataclasses import replace
+
+from navarch.client.http import HttpClient
+from navarch.client.informer import InformerFactory
+from navarch.controlloop.loop import ControllerLoop
+from navarch.dns.server import DnsConfig, DnsServer
+from navarch.host import hostname
+from navarch.host.daemon import Agent, run_agent
+from navarch.host.files import WatchedFiles
+from navarch.host.supervisor import Process
+from navarch.http.tls import TlsConfig
+from navarch.kubelet import configuration, credential_providers
+from navarch.kubelet.build import build
+from navarch.kubelet.certificate_manager import CertificateManager
+from navarch.kubelet.context import KubeletConfig
+from navarch.kubelet.credential_providers import BadConfiguration
+from navarch.kubelet.cri import wait_until_ready
+from navarch.kubelet.volumes.provisioner import LocalProvisioner
+from navarch.machinery.clock import RealWorld, World
+from navarch.machinery.errors import StatusError
+from navarch.node import firewall, preload, runtime, shims
+from navarch.node.config import STARTED, NodeConfig
+from navarch.node.gateway import Gateway
+from navarch.node.identity import IdentityFiles
+from navarch.node.layout import MachineLayout
+from navarch.node.membership import MembershipController
+from navarch.node.node_paths import CONTAINER_LOGS, KUBELET, POD_LOGS
+from navarch.proxy import routes
+from navarch.proxy.proxy import Proxy, ProxyConfig
+
+log = logging.getLogger(__name__)
+
+RUNTIME_SECONDS = 600.0
+EVICTION_HARD = {"memory.available": "100Mi", "nodefs.available": "5%", "nodefs.inodesFree": "5%"}
+"""The machine is somebody's own: its disk may well be fuller than upstream's defaults like it."""
+CLUSTERS_OWN = {"cgroupDriver", "cgroupRoot", "clusterDNS", "clusterDomain", "podLogsDir", "port", "staticPodPath"}
+"""Fields of a KubeletConfiguration that the rest of a cluster relies on."""
+API_RETRY_SECONDS = 0.1
+SHIMS_SECONDS = 30.0
+"""How often shims are looked after."""
+
+
+def kubelet_config(node: NodeConfig, node_ips: tuple[str, ...]) -> KubeletConfig:
+    """Raises BadConfiguration where the cluster's kubelet.yaml, or its credential providers, cannot be followed."""
+    layout = node.layout
+    made = KubeletConfig(
+        node_name=node.name,
+        node_ips=node_ips,
+        root=KUBELET,
+        log_root=POD_LOGS,
+        log_links=CONTAINER_LOGS,
+        cgroups=layout.cgroups,
+        cluster_dns=node.spec.dns_ip,
+        cluster_domain=node.spec.dns_domain,
+        resolv_conf=layout.resolv_conf,
+        port=layout.kubelet_port,
+        manifests=layout.state / "manifests",
+        loaded_images=LoadedImages(layout),
+        sandbox_image=runtime.PAUSE_IMAGE,
+        load_sandbox_image=lambda: preload.load_pause(layout),
+        eviction_hard=EVICTION_HARD,
+        pod_cidr_known=lambda cidr: runtime.write_cni(layout, cidr),
+    )
+    if layout.kubelet_configuration.exists():
+        given = configuration.read(layout.kubelet_configuration)
+        if fixed := sorted(given.keys() & CLUSTERS_OWN):
+            raise BadConfiguration(f"{fixed[0]} is the cluster's own to say")
+        made = configuration.follow(given, made)
+    if (providers := layout.credential_providers / "config.yaml").exists():
+        made = replace(made, credential_providers=credential_providers.read(providers, layout.credential_providers))
+    return made
+
+
+class LoadedImages:
+    """The names of images loaded by hand; the list is read again when it has changed."""
+
+    def __init__(self, layout: MachineLayout) -> None:
+        self._layout = layout
+        self._stamp = -1
+        self._names: frozenset[str] = frozenset()
+
+    def __call__(self) -> frozenset[str]:
+        with suppress(FileNotFoundError):
+            stamp = self._layout.loaded_images.stat().st_mtime_ns
+            if stamp != self._stamp:
+                self._names, self._stamp = frozenset(preload.loaded(self._layout)), stamp
+        return self._names
+
+
+def proxy_config(node: NodeConfig, node_ips: tuple[str, ...]) -> ProxyConfig:
+    spec, layout = node.spec, node.layout
+    return ProxyConfig(
+        node_name=node.name,
+        node_ips=node_ips,
+        pod_cidrs=spec.pod_cidrs,
+        service_cidrs=spec.service_cidrs,
+        load_balancer_cidrs=spec.load_balancer_cidrs,
+        table=layout.table,
+        bridge=layout.bridge,
+        health_port=layout.proxy_health_port,
+        metrics_port=layout.proxy_metrics_port,
+        metrics_address="",  # monitoring runs in pods
+    )
+
+
+def dns_config(node: NodeConfig, node_ips: tuple[str, ...]) -> DnsConfig:
+    return DnsConfig(
+        addresses=node_ips,
+        node_name=node.name,
+        port=node.layout.dns_port,
+        domain=node.spec.dns_domain,
+        clients=(*node.spec.cidrs, *node.link_cidrs, "127.0.0.0/8", "::1", *node_ips, *hostname.addresses()),
+        resolv_conf=node.layout.resolv_conf,
+        metrics_port=node.layout.dns_metrics_port,
+    )
+
+
+class Node:
+    """All of a node. `start()` returns when everything has been started; readiness follows in the API. `restart` ends the process."""
+
+    def __init__(self, config: NodeConfig, world: World, restart: Callable[[], None]) -> None:
+        self._config, self._world, self._restart = config, world, restart
+        layout, node_ips, files = config.layout, config.addresses(), IdentityFiles(config.layout)
+        self._certificate = WatchedFiles(files.client)
+        self._client = client = HttpClient.from_kubeconfig(files.kubeconfig, "kubelet")
+        self._informers = informers = InformerFactory(client, world)
+        renewed = (
+            CertificateManager(files.client, config.name, client, world, use=client.identify),
+            CertificateManager(files.serving, config.name, client, world, addresses=node_ips),
+        )
+        settings, serving = kubelet_config(config, node_ips), TlsConfig(certificate=files.serving, key=files.serving)
+        self.kubelet = build(
+            settings, layout.containerd_socket, client, world, serving, files.ca.read_bytes(), files.client, renewed
+        )
+        self._parts: list[Agent] = [
+            self.kubelet,
+            Proxy(proxy_config(config, node_ips), client, informers, world),
+            DnsServer(dns_config(config, node_ips), client, informers, world),
+            ControllerLoop(LocalProvisioner((config.name,), layout.volumes), client, informers, world, concurrency=2),
+            *([Gateway(config, node_ips, world)] if config.link_cidrs else []),
+        ]
+        self._membership = ControllerLoop(
+            MembershipController(config, restart), client, informers, world, concurrency=1
+        )
+        self._tidying: asyncio.Task[None] | None = None
+
+    async def start(self) -> None:
+        layout = self._config.layout
+        spec = self._config.spec
+        routes.guard(spec.pod_cidrs[0], spec.service_cidrs[0], self._config.addresses()[0], layout.table)
+        await asyncio.to_thread(firewall.let_pods_through, layout, self._config.api_port)
+        await asyncio.gather(self._start_runtime(), self._wait_for_api())
+        self._tidying = asyncio.get_running_loop().create_task(self._tidy())
+        self._informers.start()
+        await asyncio.gather(*(part.start() for part in self._parts))
+        await self._membership.start()
+        if process := Process.of(os.getpid()):
+            process.write(layout.run / STARTED)
+
+    async def stop(self) -> None:
+        """Pods, rules and addresses stay as they are."""
+        if self._tidying:
+            self._tidying.cancel()
+        for part in (self._membership, *self._parts, self._informers):
+            await part.stop()
+        await self._client.close()
+
+    async def _start_runtime(self) -> None:
+        await wait_until_ready(self.kubelet.cri, RUNTIME_SECONDS)
+        await asyncio.to_thread(preload.load_pause, self._config.layout)
+
+    async def _tidy(self) -> None:
+        """Ends what the runtime has forgotten."""
+        while True:
+            await self._world.sleep(SHIMS_SECONDS)
+            try:
+                known = [sandbox["id"] for sandbox in await self.kubelet.cri.sandboxes()]
+                if ended := await asyncio.to_thread(shims.end_forgotten, self._config.layout, known):
+                    log.warning("the runtime had forgotten the shims of %s: they were ended", ", ".join(ended))
+            except Exception as error:
+                log.warning("shims are not looked after: %s", error)
+
+    async def _wait_for_api(self) -> None:
+        """A certificate that ran out while the machine was off may be replaced meanwhile, by a control plane beside the node."""
+        told = ""
+        while True:
+            try:
+                if await self._client.raw("GET", "/readyz") == "ok":
+                    return
+            except (StatusError, OSError) as error:
+                if told != (told := str(error).partition("\n")[0]):
+                    log.info("waiting for the API server at %s: %s", self._config.server, told)
+                if self._certificate.changed():
+                    self._restart()
+            await self._world.sleep(API_RETRY_SECONDS)
+
+
+async def run(config: NodeConfig, stop_event: asyncio.Event) -> None:
+    """Runs a node until told to stop."""
+
+    async def nothing_more() -> None: ...
+
+    if IdentityFiles(config.layout).kubeconfig.exists():
+        await run_agent(stop_event, lambda: (Node(config, RealWorld(), stop_event.set), nothing_more))
+    else:
+        log.warning("this node was removed from its cluster; `navarch down` clears the machine")
+        await stop_event.wait()

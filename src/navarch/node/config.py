@@ -1,0 +1,57 @@
+"""The configuration of a node: who it is, the spec of its cluster, and its layout on the machine. Kept as node.json."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+from urllib.parse import urlsplit
+
+from navarch.host import config_file, hostname
+from navarch.node.layout import MachineLayout
+from navarch.node.spec import ClusterSpec
+
+FILE = "node.json"
+INDEX = "navarch.io/index"
+"""The annotation of a Node with its layout's index, from which its ports follow. It is set once all its parts have started."""
+STARTED = "node.started"
+"""The file beside the pid files that names the node's process, once all its parts have started."""
+REMOVED = "navarch.io/removed"
+"""The annotation of a Node that tells its process to give up its identity."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class NodeConfig:
+    name: str
+    server: str
+    """The URL of the API server."""
+    spec: ClusterSpec
+    layout: MachineLayout
+    node_ips: tuple[str, ...] = ()
+    """Addresses that somebody chose for the node. See `addresses`."""
+    behind: str = ""
+    """For a local node, the node that its machine is."""
+    link_cidrs: tuple[str, ...] = ()
+    """For a machine that has local nodes, the ranges of their addresses."""
+
+    @property
+    def api_port(self) -> int:
+        return urlsplit(self.server).port or 443
+
+    def addresses(self) -> tuple[str, ...]:
+        """Finds the node's addresses, in the order of the cluster's families: the chosen ones, else those of the link that
+        leads to the API server."""
+        return hostname.node_ips(self.spec.families, self.node_ips, urlsplit(self.server).hostname or "")
+
+
+def save(config: NodeConfig) -> None:
+    config_file.write(config.layout.state / FILE, config)
+
+
+def load(place: MachineLayout) -> NodeConfig | None:
+    """Reads the node whose folders are those of `place`; None where there is none. Raises OSError."""
+    found = config_file.read(place.state / FILE, NodeConfig)
+    return found and replace(found, layout=moved(found.layout, place))
+
+
+def moved(layout: MachineLayout, place: MachineLayout) -> MachineLayout:
+    """Returns a kept layout with the folders that it was found in: a copy of a folder never acts on the original."""
+    return replace(layout, name=place.name, state_root=place.state_root, run_root=place.run_root)
