@@ -39,6 +39,9 @@ class Batch:
         self._table = table
         self._messages: list[bytes] = []
 
+    def __bool__(self) -> bool:
+        return bool(self._messages)
+
     def add_elements(self, name: str, elements: Elements) -> None:
         self._elements(NEW_ELEMENT, CREATE, name, map(_element, elements, elements.values()))
 
@@ -60,7 +63,7 @@ class Batch:
 
     def commit(self, channel: socket.socket) -> None:
         """Applies all of it or nothing. After an OSError the channel may hold further errors, and is of no more use."""
-        if not self._messages:
+        if not self:
             return
         begin, end = (message(kind, 0, 0, resource=SUBSYSTEM) for kind in (BEGIN, END))
         data = b"".join([begin, *self._messages, end])

@@ -87,7 +87,7 @@ def _flows(channel: socket.socket, family: Family, protocol: str) -> Iterator[Fl
         source, _ = _ends(family, found[TUPLE_REPLY])
         name = attribute(TUPLE_ORIGINAL | NESTED, found[TUPLE_ORIGINAL])
         name += b"".join(attribute(kind, found[kind]) for kind in (ID, ZONE) if kind in found)
-        yield Flow(front, Endpoint(source.address, source.port), bool(int.from_bytes(found[STATUS]) & SEEN_REPLY), name)
+        yield Flow(front, (source.address, source.port), bool(int.from_bytes(found[STATUS]) & SEEN_REPLY), name)
 
 
 def _ends(family: Family, direction: bytes) -> list[Frontend]:

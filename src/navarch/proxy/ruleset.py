@@ -45,9 +45,9 @@ class Claims:
         return [port.front for port in (*old, *ports)]
 
     def winner(self, front: Frontend) -> Port | None:
-        wanted = self._by_front.get(front)
-        if not wanted:
-            return None
+        wanted = self._by_front.get(front, {})
+        if len(wanted) < 2:
+            return next(iter(wanted.values()), None)
         return wanted[min(wanted, key=lambda owner: (wanted[owner].kind, wanted[owner].created, owner))]
 
     def owners(self, front: Frontend) -> Iterable[Owner]:

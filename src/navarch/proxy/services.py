@@ -38,9 +38,8 @@ IPV4 = Family("IPv4", "ip", socket.AF_INET, "0.0.0.0", "127.0.0.0/8")
 IPV6 = Family("IPv6", "ip6", socket.AF_INET6, "::", "::1")
 
 
-class Endpoint(NamedTuple):
-    address: str
-    port: int
+Endpoint = tuple[str, int]
+"""An address and a port."""
 
 
 class Frontend(NamedTuple):
@@ -132,7 +131,9 @@ def service_ports(service: Obj, slices: Iterable[Obj], node: NodeView, family: F
             internal = cluster._replace(endpoints=_local(candidates, node, family))
         if spec.get("externalTrafficPolicy") == "Local":
             external = cluster._replace(external=_local(candidates, node, family))
-        ports += [internal, *_external_ports(service, port.get("nodePort"), external, node, family)]
+        ports.append(internal)
+        if spec.get("type") != "ClusterIP" or spec.get("externalIPs"):
+            ports += _external_ports(service, port.get("nodePort"), external, node, family)
     return ports
 
 
@@ -186,6 +187,8 @@ def _usable(candidates: Sequence[backends.Endpoint], near: NodeView | None = Non
 
 def _near(ready: Sequence[backends.Endpoint], node: NodeView) -> Sequence[backends.Endpoint]:
     """Picks the endpoints meant for this node, else for its zone; all, where one has no hint or none is for here."""
+    if "hints" not in ready[0].data:
+        return ready
     if all(c.for_nodes for c in ready) and (found := [c for c in ready if node.name in c.for_nodes]):
         return found
     if all(c.for_zones for c in ready) and (found := [c for c in ready if node.zone in c.for_zones]):
@@ -203,7 +206,7 @@ def host_ports(pod: Obj, family: Family) -> list[Port]:
     found: list[Port] = []
     for port in (port for container in containers for port in container.get("ports") or () if port.get("hostPort")):
         hosts = _addresses([port.get("hostIP") or family.unspecified], family)
-        endpoints = (Endpoint(addresses[0], port["containerPort"]),)
+        endpoints = ((addresses[0], port["containerPort"]),)
         for host in everywhere if family.unspecified in hosts else hosts:
             front = Frontend(host, (port.get("protocol") or "TCP").lower(), port["hostPort"])
             found.append(Port(front, Kind.HOST_PORT, endpoints, endpoints, addresses))
@@ -212,7 +215,7 @@ def host_ports(pod: Obj, family: Family) -> list[Port]:
 
 def _endpoints(chosen: Iterable[backends.Endpoint], family: Family) -> tuple[Endpoint, ...]:
     """Sorts endpoints, and leaves out those that no packet can go to: the API lets a slice have any number as a port."""
-    found = {Endpoint(ip, c.port) for c in chosen if 0 < c.port <= 0xFFFF and (ip := _canonical(c.address, family))}
+    found = {(ip, c.port) for c in chosen if 0 < c.port <= 0xFFFF and (ip := _canonical(c.address, family))}
     return tuple(sorted(found)[:MAX_ENDPOINTS])
 
 

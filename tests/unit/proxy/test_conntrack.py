@@ -11,7 +11,7 @@ from navarch.proxy import conntrack, sysctls
 from navarch.proxy.services import Endpoint, Frontend, Kind, Port
 
 NODE, ELSEWHERE = "192.0.2.10", "198.51.100.1"
-A, B = Endpoint("10.244.0.5", 53), Endpoint("10.244.0.6", 53)
+A, B = ("10.244.0.5", 53), ("10.244.0.6", 53)
 SERVICE, NODE_PORT = Frontend("10.96.0.20", "udp", 53), Frontend("", "udp", 30053)
 UNCHANGED, GONE = Frontend("10.96.0.21", "udp", 30053), Frontend("", "udp", 30054)
 
@@ -28,11 +28,11 @@ def port(front: Frontend, *serving: Endpoint) -> Port:
         ("10.96.0.20", 54, B, False),
         (NODE, 30053, A, False),
         ("192.0.2.77", 30053, B, True),  # another address of the node
-        (NODE, 30053, Endpoint(NODE, 30053), True),  # it began before the Service
-        (ELSEWHERE, 30053, Endpoint(ELSEWHERE, 30053), False),  # a server elsewhere with that port
+        (NODE, 30053, (NODE, 30053), True),  # it began before the Service
+        (ELSEWHERE, 30053, (ELSEWHERE, 30053), False),  # a server elsewhere with that port
         ("10.96.0.21", 30053, B, False),  # another Service with that port
         (NODE, 30054, A, True),
-        (NODE, 30054, Endpoint(NODE, 30054), False),  # a server of the node, which has the port now
+        (NODE, 30054, (NODE, 30054), False),  # a server of the node, which has the port now
     ],
 )
 def test_stale_flows(address: str, number: int, endpoint: Endpoint, stale: bool) -> None:

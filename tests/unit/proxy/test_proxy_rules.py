@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from pathlib import Path
 from typing import Any
 
 import pytest
@@ -11,7 +12,7 @@ from tests.support.services import endpoint_slice, service
 from navarch.machinery.types import Key, Obj
 from navarch.proxy import rules
 from navarch.proxy.ruleset import SPARE_CHAINS, Claims, Owner, Ruleset
-from navarch.proxy.services import IPV4, IPV6, SOURCE_RANGES, Frontend, NodeView, Port, host_ports, service_ports
+from navarch.proxy.services import family_of, IPV4, IPV6, SOURCE_RANGES, Frontend, NodeView, Port, host_ports, service_ports
 
 SETTINGS = rules.Settings("navarch", IPV4, "10.244.0.0/16", "nv0")
 ADDRESS, NODE = "10.96.0.20", NodeView("a", ("192.0.2.1",))
@@ -27,7 +28,7 @@ def ports_of(obj: Obj, *endpoints: Obj, node: NodeView = NODE) -> list[Port]:
 
 def forwarded(spec: Obj, *endpoints: Obj, zone: str = "", silent: str = "") -> dict[Frontend, tuple[str, ...]]:
     ports = ports_of(service(ADDRESS, **spec), *endpoints, node=NodeView("a", zone=zone, silent=frozenset(silent)))
-    return {p.front: tuple(e.address for e in p.endpoints) for p in ports}
+    return {p.front: tuple(address for address, _ in p.endpoints) for p in ports}
 
 
 def test_a_cluster_ip_goes_to_all_ready_endpoints() -> None:
@@ -98,7 +99,7 @@ def test_a_service_has_node_ports_only_in_its_own_families() -> None:
 def test_flows_may_go_on_to_whoever_serves_whatever_the_policies_say() -> None:
     dying, starting = endpoint(6, ready=False, terminating=True), endpoint(8, ready=False, serving=False)
     (port,) = ports_of(service(ADDRESS, internalTrafficPolicy="Local"), endpoint(5), dying, endpoint(7, "b"), starting)
-    assert [e.address for e in port.serving] == ["10.244.0.5", "10.244.0.6", "10.244.0.7"]
+    assert [address for address, _ in port.serving] == ["10.244.0.5", "10.244.0.6", "10.244.0.7"]
 
 
 def test_services_of_another_proxy_are_left_alone() -> None:
@@ -155,3 +156,24 @@ def test_unused_chains_do_not_pile_up() -> None:
         change = ruleset.change(with_endpoints(count), with_endpoints(count + 1))
         chains += len(change.new_chains) - len(change.old_chains)
         assert chains <= SPARE_CHAINS + 1
+
+
+@pytest.mark.parametrize(("prefix", "pods"), [("10.0.0.", "10.0.0.0/28"), ("fd00::", "fd00::/124")])
+def test_the_rules_are_those_of_the_golden_file(prefix: str, pods: str) -> None:
+    settings = rules.Settings("navarch", family_of(prefix), pods, "nv0")
+    guarded: Obj = {"ingress": [{"ip": f"{prefix}80"}], "loadBalancerSourceRanges": [pods]}
+    objects = [
+        service(f"{prefix}20", "plain", "udp", node_port=30053),
+        service(f"{prefix}21", "local", externalTrafficPolicy="Local", **guarded),
+        service(f"{prefix}22", "sticky", "sctp", sessionAffinity="ClientIP"),
+    ]
+    endpoints = [services.endpoint(f"{prefix}2", "a"), services.endpoint(f"{prefix}3", "b")]
+    ports = [p for obj in objects for p in service_ports(obj, [endpoint_slice(obj, endpoints)], NODE, settings.family)]
+    change = Ruleset(settings).change([], ports)
+    chains = [*rules.base_chains(settings), rules.refused_ranges(settings, [f"{prefix}20"]), *change.new_chains]
+    text = rules.declare_sets(settings) + rules.declare_chains(settings, chains)
+    for name, elements in change.added.items():
+        for key, value in elements.items():
+            shown = value if isinstance(value, str) else value.hex(" ", 4)
+            text += f"# {name}: {key.hex(' ', 4)}{shown and ' -> '}{shown}\n"
+    assert text == Path(__file__).with_name(f"rules-{settings.family.nft}.nft").read_text()
