@@ -27,7 +27,9 @@ from navarch.proxy.proxy import Proxy, ProxyConfig
 
 MANY, FEW, ENDPOINTS, CHANGES = 10_000, 10, 5, 500
 ROUNDS, PER_ROUND = 100, 100
-CONFIG = ProxyConfig(node_name="n0", node_ips=("192.0.2.1",), pod_cidrs=("10.240.0.0/12",), table="navarch", bridge="br0")
+CONFIG = ProxyConfig(
+    node_name="n0", node_ips=("192.0.2.1",), pod_cidrs=("10.240.0.0/12",), table="navarch", bridge="br0"
+)
 
 
 def address(number: int) -> str:
@@ -130,7 +132,11 @@ def measure() -> None:
     report.begin()
     with closing(Host("many")) as many, closing(Host("few")) as few, closing(Host("again")) as again:
         for host, count in ((many, MANY), (few, FEW), (again, FEW)):
-            host.ip("address add 192.0.2.1 dev lo", "route add local 10.240.0.0/12 dev lo", "route add 10.96.0.0/12 dev lo src 192.0.2.1")
+            host.ip(
+                "address add 192.0.2.1 dev lo",
+                "route add local 10.240.0.0/12 dev lo",
+                "route add 10.96.0.0/12 dev lo src 192.0.2.1",
+            )
             with host.entered():
                 asyncio.run(program(count, report if host is many else None))
         for name, work in (("packet", packets), ("connection", connections)):

@@ -40,7 +40,11 @@ def host(new_host: Callable[[str], Host], monkeypatch: pytest.MonkeyPatch) -> Ge
         pod = new_host(name)
         node.connect(f"to-{name}", pod, "eth0")
         for own, other in zip(NODE_IPS, addresses, strict=True):
-            node.ip(f"address add {own} dev to-{name}", f"route add {other} dev to-{name}", f"route replace default via {other}")
+            node.ip(
+                f"address add {own} dev to-{name}",
+                f"route add {other} dev to-{name}",
+                f"route replace default via {other}",
+            )
             pod.ip(f"address add {other} dev eth0", f"route add {own} dev eth0")
         for protocol in ("tcp", "udp"):
             pod.serve(TARGET_PORT, protocol)
@@ -62,7 +66,9 @@ class Running:
 
     async def event(self, reason: str) -> Obj:
         found = asyncio.Queue[Obj]()
-        self.informers.informer(EVENTS, field_selector=f"reason={reason}").add_handler(lambda old, new: found.put_nowait(new or {}))
+        self.informers.informer(EVENTS, field_selector=f"reason={reason}").add_handler(
+            lambda old, new: found.put_nowait(new or {})
+        )
         return await asyncio.wait_for(found.get(), 60)
 
 
@@ -125,7 +131,9 @@ async def test_the_rest_of_a_further_service_range_is_refused(host: Host) -> Non
     async with running() as cluster:
         with pytest.raises(TimeoutError):
             host.ask("10.97.0.9", 80, timeout=0.05)
-        await cluster.client.create(SERVICE_CIDRS, {"metadata": {"name": "more"}, "spec": {"cidrs": ["10.97.0.0/24", "fd00:97::/112"]}})
+        await cluster.client.create(
+            SERVICE_CIDRS, {"metadata": {"name": "more"}, "spec": {"cidrs": ["10.97.0.0/24", "fd00:97::/112"]}}
+        )
         for address in ("10.97.0.9", "fd00:97::9"):
             await until_answers(host, "refused", address)
 
@@ -153,12 +161,16 @@ async def test_a_taken_health_check_port_is_told_and_opened_in_both_families_onc
         with socket.create_server(("", 31000)):
             local: Obj = {"type": "LoadBalancer", "externalTrafficPolicy": "Local", "healthCheckNodePort": 31000}
             await cluster.expose(service(CLUSTER_IPS[0], node_port=30080, **local), "b")
-            assert "spec.healthCheckNodePort 31000" in (await cluster.event("FailedToStartServiceHealthcheck"))["message"]
+            assert (
+                "spec.healthCheckNodePort 31000" in (await cluster.event("FailedToStartServiceHealthcheck"))["message"]
+            )
         for address in NODE_IPS:
             assert await asyncio.to_thread(wait_for, "an answer", lambda to=address: status(to)) == b"503"
 
 
-async def test_a_nearly_full_table_of_flows_is_told(host: Host, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_a_nearly_full_table_of_flows_is_told(
+    host: Host, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     """The limit is the whole machine's and cannot be lowered for a test, so it is read from another place."""
     async with running() as cluster:
         assert sysctls.conntrack_warning() == ""

@@ -12,7 +12,17 @@ from tests.support.services import endpoint_slice, service
 from navarch.machinery.types import Key, Obj
 from navarch.proxy import rules
 from navarch.proxy.ruleset import SPARE_CHAINS, Claims, Owner, Ruleset
-from navarch.proxy.services import family_of, IPV4, IPV6, SOURCE_RANGES, Frontend, NodeView, Port, host_ports, service_ports
+from navarch.proxy.services import (
+    IPV4,
+    IPV6,
+    SOURCE_RANGES,
+    Frontend,
+    NodeView,
+    Port,
+    family_of,
+    host_ports,
+    service_ports,
+)
 
 SETTINGS = rules.Settings("navarch", IPV4, "10.244.0.0/16", "nv0")
 ADDRESS, NODE = "10.96.0.20", NodeView("a", ("192.0.2.1",))
