@@ -6,6 +6,7 @@ import os
 
 import pytest
 
+from navarch.controllers.nodes import podgc
 from navarch.controlloop.executor import Executor
 from navarch.sim.chaos import simulate, simulate_many
 
@@ -45,3 +46,9 @@ def test_broken_promises_are_seen(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(Executor, "wait_for_caches", lambda self, writes, then: then())
     found = [violation for seed in range(8) for violation in simulate(seed, chaos=120).violations]
     assert any("pods of ReplicaSet" in violation for violation in found)
+
+
+def test_a_doubled_pod_of_a_stateful_set_is_seen(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Where a node that is only cut off is taken for one that is out of service, its pods get successors while they run."""
+    monkeypatch.setattr(podgc, "OUT_OF_SERVICE", "node.kubernetes.io/unreachable")
+    assert any("is doubled" in violation for seed in range(40) for violation in simulate(seed).violations)

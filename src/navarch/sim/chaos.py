@@ -3,7 +3,7 @@
     report = simulate(seed)      report.violations is empty where all was kept; the same seed gives the same report
 
 Parts: the store survives everything. The API server, and the controllers and the scheduler beside it, are one process
-that may die at any write; each node has a line of its own, which may be cut.
+that may die at any write; each node may die, and has a line of its own, which may be cut.
 """
 
 from __future__ import annotations
@@ -27,6 +27,7 @@ from navarch.apiserver.storage.mutation_detector import detect_mutations
 from navarch.client.interface import Client
 from navarch.cluster.controlplane import ControlPlane
 from navarch.host.gc_tuning import collect_rarely
+from navarch.machinery.types import Key, Obj
 from navarch.node.spec import ClusterSpec
 from navarch.sim import virtual_time
 from navarch.sim.faults import CHAOS, NO_FAULTS, FaultyClient, FaultyLink
@@ -63,6 +64,8 @@ class Node:
     name: str
     line: FaultyLink
     hollow: HollowNodes
+    index: int
+    dead: bool = False
 
 
 class _Disk:
@@ -211,12 +214,18 @@ class Cluster:
 
     # -- nodes
 
+    async def kill_node(self, node: Node) -> None:
+        self.tell(f"{node.name} dies")
+        node.dead = node.line.cut = True
+        await node.hollow.stop()
+
     async def add_node(self, index: int) -> None:
+        """Starts a node, or a dead one again."""
         name = f"node-{index}"
-        line = FaultyLink(self.seed * 1000 + 500 + index, CHAOS)
+        line = FaultyLink(self.seed * 1000 + 500 + index, CHAOS if self.rough else NO_FAULTS)
         shape = Shape(capacity=CAPACITY, labels={ZONE: f"zone-{index % 2}"})
         hollow = HollowNodes(FaultyClient(self.system, line), self.world, 1, shape=shape, prefix=f"{name}-")
-        self.nodes[f"{name}-0"] = Node(f"{name}-0", line, hollow)
+        self.nodes[f"{name}-0"] = Node(f"{name}-0", line, hollow, index)
         while True:
             try:
                 await hollow.start()
@@ -250,8 +259,9 @@ async def _simulate(seed: int, nodes: int, chaos: float) -> Report:
     loop = asyncio.get_running_loop()
     loop.set_task_factory(_owned)
     store = MemoryStore()
-    invariants = InvariantChecker()
-    cluster = Cluster(seed, virtual_time.VirtualWorld(seed), store, invariants)
+    machines: dict[str, Node] = {}
+    invariants = InvariantChecker(partial(_running, machines))
+    cluster = Cluster(seed, virtual_time.VirtualWorld(seed), store, invariants, nodes=machines)
     digest, writes = hashlib.blake2b(digest_size=16), 0
 
     def wrote(events: Any) -> None:
@@ -282,6 +292,10 @@ async def _simulate(seed: int, nodes: int, chaos: float) -> Report:
         logger.removeHandler(errors)
         logger.propagate = propagates
     return Report(seed, invariants.violations, cluster.log, digest.hexdigest(), writes, loop.time())
+
+
+def _running(nodes: dict[str, Node], key: Key) -> list[Obj]:
+    return [pod for node in nodes.values() if not node.dead and (pod := node.hollow.running(key))]
 
 
 def _enter(cluster: Cluster, events: list[Event]) -> None:

@@ -321,6 +321,12 @@ class HollowNodes:
     def idle(self) -> bool:
         return all(loop.queue.idle for loop in self._loops)
 
+    def running(self, key: Key) -> Obj | None:
+        """Returns the pod of that name where one of these nodes runs it: it does until it hears that the pod is to end."""
+        pod = self._informers[PODS].get(*key)
+        here = pod and pod["spec"].get("nodeName") in self.names and pod["status"].get("phase") == "Running"
+        return pod if pod and here and "deletionTimestamp" not in pod["metadata"] else None
+
     async def start(self) -> None:
         self._informers.start()
         await asyncio.gather(*(loop.start() for loop in self._loops))

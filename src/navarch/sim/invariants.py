@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter, defaultdict, deque
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field
 from typing import Any
 
@@ -13,7 +13,7 @@ from navarch.api.objects import TERMINAL, controller_of, is_active, is_ready
 from navarch.api.podspec.resources import amount, requests_of
 from navarch.api.well_known import SERVICE_NAME
 from navarch.machinery.quantity import Quantity
-from navarch.machinery.types import Obj
+from navarch.machinery.types import Key, Obj, key_of
 from navarch.store.interface import Event
 
 WINDOW_SECONDS = 60.0
@@ -43,7 +43,9 @@ class Expected:
 class InvariantChecker:
     """The store's objects by kind, as of the last event."""
 
-    def __init__(self) -> None:
+    def __init__(self, running: Callable[[Key], Iterable[Obj]] = lambda key: ()) -> None:
+        """`running` finds the pods of a name that nodes run, whatever the store says of them."""
+        self._running = running
         self.violations: list[str] = []
         self.writes = 0
         self._written: list[str] = []
@@ -104,6 +106,9 @@ class InvariantChecker:
         owner = controller_of(new)
         if owner is None:
             return
+        if owner["kind"] == "StatefulSet" and before is None:
+            for other in self._running(key_of(new)):
+                yield f"pod {name} of a StatefulSet is doubled: it still runs on {other['spec']['nodeName']}"
         if owner["kind"] == "Job" and phase in TERMINAL:
             self._ended[owner["uid"]][new["metadata"]["uid"]] = phase
         over = phase in TERMINAL or "deletionTimestamp" in new["metadata"]

@@ -7,6 +7,7 @@ import random
 from collections.abc import Awaitable, Callable
 from typing import TYPE_CHECKING, Any
 
+from navarch.api.well_known import OUT_OF_SERVICE
 from navarch.client.interface import Client, Resource
 from navarch.client.resources import (
     DAEMON_SETS,
@@ -24,7 +25,7 @@ from navarch.machinery.types import Obj
 from navarch.sim.invariants import Expected
 
 if TYPE_CHECKING:
-    from navarch.sim.chaos import Cluster
+    from navarch.sim.chaos import Cluster, Node
 
 SPACE = "default"
 BOUNDS = (
@@ -33,6 +34,13 @@ BOUNDS = (
     {"maxSurge": 0, "maxUnavailable": 1},
 )
 ATTEMPTS = 30
+IMPATIENT = {
+    "key": "node.kubernetes.io/unreachable",
+    "operator": "Exists",
+    "effect": "NoExecute",
+    "tolerationSeconds": 5,
+}
+"""With the usual five minutes, no partition of a run would last until a pod is evicted."""
 
 
 class Scenario:
@@ -75,7 +83,9 @@ class Scenario:
     async def heal(self) -> None:
         """Undoes what would keep the cluster from coming to rest."""
         await self._cluster.up()
-        for name in self._cluster.nodes:
+        for name, node in self._cluster.nodes.items():
+            if node.dead:
+                await self._revive(node)
             await self._do(f"uncordon {name}", lambda to, n=name: to.patch(NODES, n, {"spec": {"unschedulable": None}}))
 
     # -- orders
@@ -103,6 +113,7 @@ class Scenario:
             *([self._cut] * 2),
             self._scale_state,
             self._cordon,
+            self._kill_or_revive,
             self._crash,
             self._run_job,
             self._redeploy,
@@ -165,7 +176,7 @@ class Scenario:
             "serviceName": name,
             "podManagementPolicy": policy,
             "selector": {"matchLabels": labels},
-            "template": self._template(labels),
+            "template": self._template(labels, tolerations=[IMPATIENT]),
         }
         what = f"stateful set {name} x{replicas} {policy}"
         await self._make(what, STATEFUL_SETS, {"metadata": {"name": name}, "spec": spec})
@@ -269,6 +280,29 @@ class Scenario:
     async def _cordon(self) -> None:
         name = self._random.choice(sorted(self._cluster.nodes))
         await self._do(f"cordon {name}", lambda to: to.patch(NODES, name, {"spec": {"unschedulable": True}}))
+
+    async def _kill_or_revive(self) -> None:
+        """A dead node boots, or else one dies. Sometimes somebody says that it is off, which frees its pods' names."""
+        nodes = list(self._cluster.nodes.values())
+        if dead := next((node for node in nodes if node.dead), None):
+            await self._revive(dead)
+            return
+        await self._cluster.kill_node(node := self._random.choice(nodes))
+        if self._random.random() < 0.5:
+            await self._declare(node.name, out_of_service=True)
+
+    async def _revive(self, node: Node) -> None:
+        await self._declare(node.name, out_of_service=False)
+        await self._cluster.add_node(node.index)
+
+    async def _declare(self, name: str, *, out_of_service: bool) -> None:
+        async def order(to: Client) -> None:
+            node = await to.get(NODES, name)
+            taints = [taint for taint in node["spec"].get("taints") or () if taint["key"] != OUT_OF_SERVICE]
+            taints += [{"key": OUT_OF_SERVICE, "effect": "NoExecute"}] if out_of_service else []
+            await to.update(NODES, {**node, "spec": {**node["spec"], "taints": taints}})
+
+        await self._do(f"{name} is {'out of' if out_of_service else 'in'} service", order)
 
     async def _cut(self) -> None:
         """A node is cut off for a while, sometimes for so long that its pods are given up."""
