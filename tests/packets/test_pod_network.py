@@ -104,6 +104,21 @@ def test_pods_and_nodes_reach_each_other_without_nat(
         a.host.ip(f"address add {a.config.api_address} dev lo")
         for pod, addresses in pods.values():
             assert seen_as(pod, str(a.config.api_address)) == addresses[0]
+        for node in (site.nodes["b"], site.nodes["far"]):
+            assert seen_as(node.host, str(a.config.api_address)) == node.ips[0]
+
+
+def test_a_local_node_reaches_the_api_server_without_its_tunnel(tmp_path: Path) -> None:
+    with Site(tmp_path, encrypted=True) as site:
+        a, inner = site.add_node("a"), site.add_node("inner")
+        api = str(a.config.api_address)
+        a.host.ip(f"address add {api} dev lo")
+        inner.host.ip(f"route add {api} via {on_link('inside', 4, 1)}")
+        pod, addresses = inner.add_pod()
+        assert seen_as(pod, api) == addresses[0]
+        inner.stop()
+        inner.host.ip(f"link delete {inner.config.tunnel}")
+        assert seen_as(inner.host, api) == inner.ips[0]
 
 
 def test_a_node_is_answered_by_the_host_port_of_another(site: Site) -> None:

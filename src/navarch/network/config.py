@@ -17,6 +17,8 @@ FIRST_WIREGUARD_PORT = 51871
 FIRST_ROUTE_TABLE = 28000
 TO_NODE_MARK = 0x1000000
 """Marks packets for another node's own address that take the way of the pod network."""
+FROM_NODE_MARK = 0x2000000
+"""Marks packets that another node sends to this one, for a firewall of the machine to know them by."""
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -11,9 +11,9 @@ from navarch.host.files import write_atomically
 from navarch.kernel import iproute, nft
 from navarch.kernel.canary import Canary
 from navarch.network import cni, links, routes, rules
-from navarch.network.config import NetworkConfig
+from navarch.network.config import TO_NODE_MARK, Network, NetworkConfig
 from navarch.network.peers import Peer, Published, read_peer, read_peers
-from navarch.network.routes import Route, Rule
+from navarch.network.routes import Route
 from navarch.network.topology import Path, find_paths
 
 
@@ -52,7 +52,7 @@ class Datapath:
             self._table = table
         links.address_bridge(config, me, self.links)
         links.ensure_tunnel(config, me, paths, self.links)
-        _set_rules(config, routes.rules(config, me, paths))
+        _set_rules(config, routes.rule_sources(config, me, paths))
         sources, refused = links.sources(config, self.links), ""
         wanted = [*routes.guard(config, service_cidrs, sources), *routes.to_own_pods(config, me, sources)]
         wanted += [route for path in paths for route in routes.to_peer(config, me, path, sources)]
@@ -100,12 +100,11 @@ def _set_routes(config: NetworkConfig, wanted: Collection[Route]) -> None:
     _replace(wanted, present - {route.key for route in wanted})
 
 
-def _set_rules(config: NetworkConfig, wanted: Collection[Rule]) -> None:
+def _set_rules(config: NetworkConfig, sources: Collection[Network]) -> None:
     where = ("priority", str(config.route_table), "table", str(config.route_table))
     for version in config.versions:
-        present = {
-            Rule(ip_network(f"{each['src']}/{each['srclen']}" if "srclen" in each else each["src"]), "iif" in each)
-            for each in iproute.show(f"-{version}", "rule", "show", *where)
-        }
-        for rule in present ^ {rule for rule in wanted if rule.source.version == version}:
-            iproute.run(f"-{version}", "rule", "delete" if rule in present else "add", *str(rule).split(), *where)
+        shown = iproute.show(f"-{version}", "rule", "show", *where)
+        present = {ip_network(f"{each['src']}/{each['srclen']}" if "srclen" in each else each["src"]) for each in shown}
+        for source in present ^ {each for each in sources if each.version == version}:
+            match = ("from", str(source), "fwmark", f"{TO_NODE_MARK}/{TO_NODE_MARK}")
+            iproute.run(f"-{version}", "rule", "delete" if source in present else "add", *match, *where)

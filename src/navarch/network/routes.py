@@ -11,7 +11,7 @@ from ipaddress import ip_network
 from typing import NamedTuple
 
 from navarch.network import vxlan
-from navarch.network.config import TO_NODE_MARK, Address, Network, NetworkConfig
+from navarch.network.config import Address, Network, NetworkConfig
 from navarch.network.peers import Peer, of_version, ranges_of
 from navarch.network.topology import Path
 
@@ -36,16 +36,6 @@ class Route(NamedTuple):
 
     def __str__(self) -> str:
         return f"{self.key} {self.way}" if self.way else f"unreachable {self.key}"
-
-
-class Rule(NamedTuple):
-    """Sends packets to the table of nodes' addresses: those that the node makes itself, or those that are marked."""
-
-    source: Network
-    local: bool
-
-    def __str__(self) -> str:
-        return f"from {self.source} " + ("iif lo" if self.local else f"fwmark {TO_NODE_MARK:#x}/{TO_NODE_MARK:#x}")
 
 
 def guard(config: NetworkConfig, service_cidrs: Iterable[str], sources: Sequence[Address]) -> Iterator[Route]:
@@ -80,18 +70,24 @@ def to_peer(config: NetworkConfig, me: Peer, path: Path, sources: Sequence[Addre
     addresses = [ip_network(each) for each in peer.addresses if each.version in config.versions]
     for each in (*ranges_of(config, peer), *(addresses if hidden else ())):
         yield Route(each, metric, way=_way(config, me, path, each.version) + _source(sources, each.version))
-    for each in addresses:
-        if each[0] not in path.via:
-            yield Route(each, metric, config.route_table, _way(config, me, path, each.version))
-            yield Route(each, GUARD_METRIC + config.index, config.route_table)
+    for each in map(ip_network, detoured(config, path)):
+        yield Route(each, metric, config.route_table, _way(config, me, path, each.version))
+        yield Route(each, GUARD_METRIC + config.index, config.route_table)
 
 
-def rules(config: NetworkConfig, me: Peer, paths: Sequence[Path]) -> list[Rule]:
-    """Returns no rule where the table is empty: the kernel looks routes up faster until it has seen one."""
-    if all(address in path.via for path in paths for address in path.peer.addresses):
+def detoured(config: NetworkConfig, path: Path) -> list[Address]:
+    """Returns the addresses of a peer that the main table may reach in another way than its pods. The API server's is among
+    them, since a local node must reach that before there is a tunnel."""
+    api = [config.api_address] if path.peer.attachment.api_server and path.endpoint else []
+    return [each for each in (*path.peer.addresses, *api) if each not in path.via and each.version in config.versions]
+
+
+def rule_sources(config: NetworkConfig, me: Peer, paths: Sequence[Path]) -> list[Network]:
+    """Returns whose marked packets use the table of nodes' addresses. Nobody's where it is empty: the kernel looks routes up
+    faster until it has seen a rule."""
+    if not any(detoured(config, path) for path in paths):
         return []
-    forwarded = [*config.pod_ranges, *map(ip_network, addresses_behind(me, paths))]
-    return [*(Rule(each, True) for each in config.pod_ranges), *(Rule(each, False) for each in forwarded)]
+    return [*config.pod_ranges, *map(ip_network, addresses_behind(me, paths))]
 
 
 def addresses_behind(me: Peer, paths: Iterable[Path]) -> list[Address]:

@@ -4,16 +4,17 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
 
-from navarch.network.config import TO_NODE_MARK, VXLAN_PORT, Address, Network, NetworkConfig
+from navarch.network.config import FROM_NODE_MARK, TO_NODE_MARK, VXLAN_PORT, Address, Network, NetworkConfig
 from navarch.network.peers import Peer
-from navarch.network.routes import addresses_behind
+from navarch.network.routes import addresses_behind, detoured
 from navarch.network.topology import Path
 
 IP = {4: "ip", 6: "ip6"}
 HOOKS = {
     "arriving": "filter hook prerouting priority -300",
     "translated": "filter hook prerouting priority -90",
-    "output": "filter hook output priority -300",
+    "input": "filter hook input priority -10",
+    "output": "route hook output priority -300",
     "postrouting": "nat hook postrouting priority 110",
 }
 Rules = Iterator[tuple[str, str]]
@@ -33,18 +34,24 @@ def table(config: NetworkConfig, me: Peer, paths: Sequence[Path]) -> str:
 
 
 def _family(config: NetworkConfig, me: Peer, paths: Sequence[Path], pods: Network) -> Rules:
-    version, ip = pods.version, IP[pods.version]
+    version, ip, api = pods.version, IP[pods.version], config.api_address
     if nodes := _set((each for path in paths for each in path.peer.addresses), version):
         yield "postrouting", f"{ip} daddr {nodes} return"
+        yield "input", f"{ip} saddr {nodes} meta mark set meta mark or {FROM_NODE_MARK:#x}"
     yield "postrouting", f'{ip} saddr {pods} {ip} daddr != {pods} oifname != "{config.bridge}" masquerade'
-    if far := _set((each for path in paths for each in path.peer.addresses if each not in path.via), version):
+    if far := _set((each for path in paths for each in detoured(config, path)), version):
         mark = f"meta mark set meta mark or {TO_NODE_MARK:#x}"
         # A node that has asked a node port or a host port did so outside the pod network, and is answered there.
         yield "translated", f"meta nfproto ipv{version} ct direction reply ct status dnat return"
         yield "translated", f"{ip} saddr {pods} {ip} daddr {far} {mark}"
         if behind := _set(addresses_behind(me, paths), version):
             yield "translated", f"{ip} saddr {behind} {ip} daddr {far} ct direction reply {mark}"
+            if api in pods:  # local nodes ask the API server before they have a tunnel
+                yield "output", f"{ip} saddr {api} {ip} daddr {behind} return"
+        yield "output", f"{ip} saddr {pods} {ip} daddr {far} {mark}"
     if config.encrypted:
+        if config.behind and api in pods:
+            yield "arriving", f"{ip} saddr {api} return"
         yield "arriving", f'{ip} saddr {pods} iifname != {{ "lo", "{config.bridge}", "{config.tunnel}" }} drop'
     if version == 6:  # the route to Services leads to the bridge, but pods must not look for them there
         yield "output", f'icmpv6 type nd-redirect oifname "{config.bridge}" drop'
