@@ -104,6 +104,7 @@ class Node:
         self.network.on_silent_nodes(self.silent.append)
         for part in (informers, self.network):
             self._running.callback(lambda part=part: _call(self._loop, part.stop()))
+        _call(self._loop, self.network.guard())
         _call(self._loop, self.network.start())
 
     def stop(self) -> None:

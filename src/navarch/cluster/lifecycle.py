@@ -172,7 +172,7 @@ def remove_stopped(node: NodeConfig, keep_data: bool = False) -> None:
     """Removes the network, cgroups and files of a node whose processes have ended."""
     layout = node.layout
     if layout.is_local_node:
-        local_nodes.disconnect(layout)
+        local_nodes.disconnect(node)
     else:
         teardown.remove_network(node)
         node_paths.hide_on_machine(layout)

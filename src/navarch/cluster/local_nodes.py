@@ -13,6 +13,7 @@ from navarch.cluster.config import ClusterConfig
 from navarch.host import hostname
 from navarch.host.files import exclusively, write_atomically
 from navarch.kernel import iproute, namespaces
+from navarch.node.config import NodeConfig
 from navarch.node.gateway import hardware_address
 from navarch.node.layout import MachineLayout
 
@@ -61,8 +62,10 @@ def _addresses(config: ClusterConfig, number: int, link: str) -> list[str]:
     return [f"address replace {r[number]}/{r.prefixlen} dev {link}{' nodad' * (r.version == 6)}" for r in ranges]
 
 
-def disconnect(layout: MachineLayout) -> None:
+def disconnect(node: NodeConfig) -> None:
     """Removes a local node's link and namespace, and with them all its routes and rules."""
-    for words in (("link", "delete", cable(layout)), ("netns", "delete", layout.label)):
+    layout = node.layout
+    tunnel = ("-netns", layout.label, "link", "delete", node.network().tunnel)  # or wireguard-go keeps the namespace
+    for words in (tunnel, ("link", "delete", cable(layout)), ("netns", "delete", layout.label)):
         with suppress(iproute.IpError):
             iproute.run(*words)

@@ -321,7 +321,7 @@ def _dropping_chains() -> tuple[str, ...]:
     done = subprocess.run(
         ["nft", "list", "chains"], capture_output=True, text=True, check=False, env={"PATH": SEARCH_PATH}
     )
-    opened = "ip filter " if firewall.is_managed() else "-"
+    opened = ("ip filter ", "ip6 filter ") if firewall.is_managed() else ()
     return tuple(chain for chain in dropping_chains(done.stdout) if not chain.startswith(opened))
 
 

@@ -133,8 +133,6 @@ class KubeletConfig:
     container starts before. Raises OSError."""
     credential_providers: Sequence[Provider] = ()
     """Programs that know the credentials of registries."""
-    pod_cidr_known: Callable[[str], None] = lambda cidr: None
-    """Called with the node's pod range as soon as it has one: the pod network can be configured."""
 
     def thresholds(self) -> Thresholds:
         return Thresholds(self.eviction_hard, self.eviction_soft, self.eviction_patience, self.eviction_reclaim)

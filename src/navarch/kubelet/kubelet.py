@@ -58,7 +58,6 @@ class Kubelet:
         self._mirrors = Mirrors(client)
         self._pods = informers.informer(resources.PODS, field_selector=f"spec.nodeName={self._config.node_name}")
         self._tasks: list[asyncio.Task[None]] = []
-        self._cidr = ""
         self._static: StaticPods | None = None
         self._loose: set[asyncio.Task[None]] = set()
         self._judged: dict[str, Obj] = {}
@@ -137,14 +136,8 @@ class Kubelet:
     # -- changes
 
     def _node_changed(self, old: Obj | None, new: Obj | None) -> None:
-        if new is None:
-            return
-        self._registration.observed(new)
-        cidr = new.get("spec", {}).get("podCIDR", "")
-        if cidr and cidr != self._cidr:
-            self._cidr = cidr
-            self._config.pod_cidr_known(cidr)
-            self._registration.due.set()
+        if new is not None:
+            self._registration.observed(new)
 
     def _pod_changed(self, old: Obj | None, new: Obj | None) -> None:
         if old is not None and new is None and is_mirror(old):
@@ -316,8 +309,6 @@ class Kubelet:
             known = set(self._workers)
             try:
                 self._make_folders()
-                if self._cidr:
-                    await asyncio.to_thread(self._config.pod_cidr_known, self._cidr)
                 for uid in context.volumes.orphans(known):
                     await context.volumes.unmount(uid)
                     await asyncio.to_thread(remove, self._config.pod_root(uid))

@@ -70,6 +70,8 @@ class Datapath:
         self.links = links.read()
         if self._config.bridge not in self.links:  # as after a boot: the file would tell of a network that is not there
             (self._config.cni_dir / cni.FILE).unlink(missing_ok=True)
+        former = (name for name in links.tunnels(self._config, self.links) if name != self._config.tunnel)
+        iproute.batch(f"link delete {name}" for name in former)  # encryption was turned on or off
         links.enable_forwarding(self._config)
         links.ensure_bridge(self._config, self.links)
 
@@ -77,8 +79,7 @@ class Datapath:
 def remove(config: NetworkConfig) -> None:
     """Removes all that the pod network has made in the kernel, as far as it can. Forwarding stays on: others may need it."""
     with suppress(OSError):
-        ours = (f"{config.bridge}-vxlan", f"{config.bridge}-wg")
-        iproute.batch(f"link delete {name}" for name in links.read() if name == config.bridge or name.startswith(ours))
+        iproute.batch(f"link delete {name}" for name in (config.bridge, *links.tunnels(config, links.read())))
     with suppress(OSError):
         _set_routes(config, ())
     with suppress(OSError):

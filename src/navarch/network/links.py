@@ -42,6 +42,10 @@ def _link(shown: dict[str, Any]) -> Link:
     return Link(shown["ifindex"], "UP" in shown["flags"], shown["mtu"], shown.get("address", ""), addresses, local)
 
 
+def tunnels(config: NetworkConfig, links: Links) -> list[str]:
+    return [name for name in links if name.startswith((f"{config.bridge}-vxlan", f"{config.bridge}-wg"))]
+
+
 def sources(config: NetworkConfig, links: Links) -> list[Address]:
     """Returns those of the node's InternalIPs that it has now."""
     held = {each.ip for link in links.values() for each in link.addresses}

@@ -59,9 +59,11 @@ class PodNetwork:
         """Calls `handler` with the names of all nodes that do not answer, whenever those change."""
         self._handlers.append(handler)
 
-    async def start(self) -> None:
-        """Sets the guard routes before it asks the API anything. Raises OSError where they cannot be set."""
+    async def guard(self) -> None:
+        """Sets the guard routes, without the API. It comes before anything else of a node. Raises OSError."""
         await asyncio.to_thread(self._datapath.guard)
+
+    async def start(self) -> None:
         monitor = self._cleanup.enter_context(closing(RouteMonitor(routes.PROTOCOL)))
         token = self._world.random().getrandbits(32)
         echo = self._cleanup.enter_context(closing(Echo(self._config.versions[0], token)))

@@ -27,6 +27,7 @@ from navarch.kubelet.cri import wait_until_ready
 from navarch.kubelet.volumes.provisioner import LocalProvisioner
 from navarch.machinery.clock import RealWorld, World
 from navarch.machinery.errors import StatusError
+from navarch.network.pod_network import PodNetwork
 from navarch.node import firewall, preload, runtime, shims
 from navarch.node.config import STARTED, NodeConfig
 from navarch.node.gateway import Gateway
@@ -34,7 +35,6 @@ from navarch.node.identity import IdentityFiles
 from navarch.node.layout import MachineLayout
 from navarch.node.membership import MembershipController
 from navarch.node.node_paths import CONTAINER_LOGS, KUBELET, POD_LOGS
-from navarch.proxy import routes
 from navarch.proxy.proxy import Proxy, ProxyConfig
 
 log = logging.getLogger(__name__)
@@ -68,7 +68,6 @@ def kubelet_config(node: NodeConfig, node_ips: tuple[str, ...]) -> KubeletConfig
         sandbox_image=runtime.PAUSE_IMAGE,
         load_sandbox_image=lambda: preload.load_pause(layout),
         eviction_hard=EVICTION_HARD,
-        pod_cidr_known=lambda cidr: runtime.write_cni(layout, cidr),
     )
     if layout.kubelet_configuration.exists():
         given = configuration.read(layout.kubelet_configuration)
@@ -141,9 +140,13 @@ class Node:
         self.kubelet = build(
             settings, layout.containerd_socket, client, world, serving, files.ca.read_bytes(), files.client, renewed
         )
+        self._network = PodNetwork(config.network(node_ips), client, informers, world)
+        proxy = Proxy(proxy_config(config, node_ips), client, informers, world)
+        self._network.on_silent_nodes(proxy.set_silent_nodes)
         self._parts: list[Agent] = [
             self.kubelet,
-            Proxy(proxy_config(config, node_ips), client, informers, world),
+            self._network,
+            proxy,
             DnsServer(dns_config(config, node_ips), client, informers, world),
             ControllerLoop(LocalProvisioner((config.name,), layout.volumes), client, informers, world, concurrency=2),
             *([Gateway(config, node_ips, world)] if config.link_cidrs else []),
@@ -155,9 +158,8 @@ class Node:
 
     async def start(self) -> None:
         layout = self._config.layout
-        spec = self._config.spec
-        routes.guard(spec.pod_cidrs[0], spec.service_cidrs[0], self._config.addresses()[0], layout.table)
-        await asyncio.to_thread(firewall.let_pods_through, layout, self._config.api_port)
+        await self._network.guard()
+        await asyncio.to_thread(firewall.let_cluster_through, layout, self._config.api_port, self._config.network())
         await asyncio.gather(self._start_runtime(), self._wait_for_api())
         self._tidying = asyncio.get_running_loop().create_task(self._tidy())
         self._informers.start()

@@ -6,6 +6,7 @@ from dataclasses import dataclass, replace
 from urllib.parse import urlsplit
 
 from navarch.host import config_file, hostname
+from navarch.network.config import NetworkConfig
 from navarch.node.layout import MachineLayout
 from navarch.node.spec import ClusterSpec
 
@@ -40,6 +41,24 @@ class NodeConfig:
         """Finds the node's addresses, in the order of the cluster's families: the chosen ones, else those of the link that
         leads to the API server."""
         return hostname.node_ips(self.spec.families, self.node_ips, urlsplit(self.server).hostname or "")
+
+    def network(self, node_ips: tuple[str, ...] = ()) -> NetworkConfig:
+        spec, layout = self.spec, self.layout
+        return NetworkConfig(
+            node_name=self.name,
+            node_ips=node_ips,
+            pod_cidrs=spec.pod_cidrs,
+            service_cidrs=spec.service_cidrs,
+            load_balancer_cidrs=spec.load_balancer_cidrs,
+            bridge=layout.bridge,
+            table=layout.table,
+            index=layout.index,
+            cni_dir=layout.state / "cni",
+            ipam_dir=layout.run / "ipam",
+            state_dir=layout.state,
+            behind=self.behind,
+            encrypted=spec.encrypted,
+        )
 
 
 def save(config: NodeConfig) -> None:

@@ -1,54 +1,64 @@
-"""A firewall that the machine has already (ufw, Docker's rules): pods are let through where it drops what it does not know.
+"""Opens a firewall that the machine has already (ufw, Docker's rules) for pods and for the other nodes.
 
-Rules of the service proxy cannot do that: a packet that one table accepts may still be dropped by another.
+Our nftables tables cannot do that: a packet that one table accepts may still be dropped by another.
 """
 
 from __future__ import annotations
 
+import shlex
 import shutil
 import subprocess
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 
 from navarch.host.platform import SEARCH_PATH
+from navarch.network.config import FROM_NODE_MARK, Network, NetworkConfig
 from navarch.node.layout import MachineLayout
 
-DROPPING = {"-P FORWARD DROP": "FORWARD", "-P INPUT DROP": "INPUT"}
-"""Line of `iptables -S` -> the chain it speaks of."""
+PROGRAMS = {4: "iptables", 6: "ip6tables"}
 
 
-def openings(layout: MachineLayout, api_port: int) -> Iterator[tuple[str, list[str]]]:
-    """Chain and match of what is let through: all that pods send and get, and of the machine itself the API, DNS, the
-    kubelet (a metrics-server asks it) and what monitoring reads."""
-    note = ["-m", "comment", "--comment", layout.table]
-    served = api_port, *layout.node_ports.values(), *layout.control_ports.values()
-    for bridge in (layout.bridge, layout.link_bridge):
-        yield "FORWARD", ["-i", bridge, *note]
-        yield "FORWARD", ["-o", bridge, *note]
-        for protocol, port in (("udp", layout.dns_port), *(("tcp", port) for port in served)):
-            yield "INPUT", ["-i", bridge, "-p", protocol, "--dport", str(port), *note]
+def openings(layout: MachineLayout, api_port: int, network: NetworkConfig, pods: Network) -> Iterator[tuple[str, str]]:
+    """Yields chain and match of what is let through: all that pods send and get, and the tunnel. Of the machine itself,
+    pods and nodes reach the API, DNS, the kubelet and what monitoring reads. Strangers reach no more than before."""
+    nodes = f"-m mark --mark {FROM_NODE_MARK}/{FROM_NODE_MARK}"
+    served = ",".join(map(str, (api_port, *layout.node_ports.values(), *layout.control_ports.values())))
+    for match in (f"-s {pods}", f"-d {pods}", f"-i {layout.link_bridge}", f"-o {layout.link_bridge}"):
+        yield "FORWARD", match
+    yield "INPUT", f"{nodes} -p udp --dport {network.tunnel_port}"
+    for source in (f"-s {pods}", f"-i {layout.link_bridge}", nodes):
+        yield "INPUT", f"{source} -p tcp -m multiport --dports {served}"
+        yield "INPUT", f"{source} -p udp --dport {layout.dns_port}"
+        yield "INPUT", f"{source} -p {'icmp' if pods.version == 4 else 'icmpv6'}"
 
 
-def let_pods_through(layout: MachineLayout, api_port: int) -> None:
+def let_cluster_through(layout: MachineLayout, api_port: int, network: NetworkConfig) -> None:
     """Puts the openings in front of the chains that drop; harmless when done twice."""
-    shown = _iptables("-S").stdout if is_managed() else ""
-    dropping = {chain for line, chain in DROPPING.items() if line in shown.splitlines()}
-    for chain, match in openings(layout, api_port):
-        if chain in dropping and _iptables("-C", chain, *match, "-j", "ACCEPT").returncode:
-            _iptables("-I", chain, *match, "-j", "ACCEPT")
+    for pods in network.pod_ranges:
+        program = PROGRAMS[pods.version]
+        shown = _rules(program)
+        for chain, match in openings(layout, api_port, network, pods):
+            rule = [chain, *match.split(), "-m", "comment", "--comment", layout.table, "-j", "ACCEPT"]
+            if f"-P {chain} DROP" in shown and _run(program, ["-C", *rule]).returncode:
+                _run(program, ["-I", *rule])
 
 
-def close(layout: MachineLayout, api_port: int) -> None:
+def close(layout: MachineLayout) -> None:
     """Takes the openings out again."""
-    if is_managed() and layout.table in _iptables("-S").stdout:
-        for chain, match in openings(layout, api_port):
-            _iptables("-D", chain, *match, "-j", "ACCEPT")
+    for program in PROGRAMS.values():
+        for words in (shlex.split(line) for line in _rules(program) if layout.table in line):
+            if words[-4:] == ["--comment", layout.table, "-j", "ACCEPT"]:
+                _run(program, ["-D", *words[1:]])
 
 
-def is_managed() -> bool:
+def is_managed(program: str = "iptables") -> bool:
     """Whether there is an iptables, and so perhaps somebody who uses it."""
-    return shutil.which("iptables", path=SEARCH_PATH) is not None
+    return shutil.which(program, path=SEARCH_PATH) is not None
 
 
-def _iptables(*words: str) -> subprocess.CompletedProcess[str]:
-    command = [shutil.which("iptables", path=SEARCH_PATH) or "iptables", "--wait", "5", *words]
+def _rules(program: str) -> list[str]:
+    return _run(program, ["-S"]).stdout.splitlines() if is_managed(program) else []
+
+
+def _run(program: str, words: Iterable[str]) -> subprocess.CompletedProcess[str]:
+    command = [shutil.which(program, path=SEARCH_PATH) or program, "--wait", "5", *words]
     return subprocess.run(command, capture_output=True, text=True, check=False)

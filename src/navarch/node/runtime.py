@@ -1,10 +1,8 @@
-"""The container runtime's configuration: containerd with crun, and the pod network's CNI chain."""
+"""The container runtime's configuration: containerd with crun."""
 
 from __future__ import annotations
 
 import subprocess
-
-import orjson
 
 from navarch.host.files import write_atomically
 from navarch.host.platform import cni_directory, program
@@ -56,39 +54,12 @@ disabled_plugins = ["io.containerd.internal.v1.opt", "io.containerd.snapshotter.
 """
 
 
-def cni_config(layout: MachineLayout, pod_cidr: str) -> bytes:
-    """The pod network of one node: a bridge, with addresses from the node's share of the pod range."""
-    bridge = {
-        "type": "bridge",
-        "bridge": layout.bridge,
-        "isGateway": True,
-        "isDefaultGateway": True,
-        "hairpinMode": True,
-        "ipMasq": False,
-        "ipam": {
-            "type": "host-local",
-            "dataDir": f"{layout.run}/ipam",
-            "ranges": [[{"subnet": pod_cidr}]],
-        },
-    }
-    return orjson.dumps(
-        {"cniVersion": "0.4.0", "name": f"navarch-{layout.name}", "plugins": [bridge]}, option=orjson.OPT_INDENT_2
-    )
-
-
 def write_configuration(layout: MachineLayout) -> None:
     """Everything containerd reads at start; the CNI chain follows once the node knows its pod range."""
     layout.registries.mkdir(parents=True, exist_ok=True)
     (layout.state / "cni").mkdir(parents=True, exist_ok=True)
     text = containerd_config(layout, str(cni_directory()), crun.command(layout))
     write_atomically(layout.state / "containerd.toml", text, 0o644)
-
-
-def write_cni(layout: MachineLayout, pod_cidr: str) -> None:
-    """Leaves a file that is as it should be alone: the runtime reads every new one."""
-    path, wanted = layout.state / "cni" / "10-navarch.conflist", cni_config(layout, pod_cidr)
-    if not path.exists() or path.read_bytes() != wanted:
-        write_atomically(path, wanted, 0o644)
 
 
 def containerd_command(layout: MachineLayout) -> list[str]:

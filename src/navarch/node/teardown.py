@@ -11,6 +11,7 @@ from navarch.host.platform import program
 from navarch.host.supervisor import Process
 from navarch.kernel import nft
 from navarch.kubelet.cgroup_tree import SYSTEMD, unit
+from navarch.network import datapath
 from navarch.node import firewall, shims
 from navarch.node.config import NodeConfig
 from navarch.node.layout import MachineLayout
@@ -25,12 +26,9 @@ def remove_network(config: NodeConfig) -> None:
         for table in (each["table"] for each in nft.ask("list tables") if "table" in each):
             if table["name"].partition(".")[0] == layout.table:
                 nft.apply(f"delete table {table['family']} {table['name']}")
-    for bridge in (layout.bridge, layout.link_bridge):
-        _quietly([program("ip"), "link", "delete", bridge])
-    firewall.close(layout, config.api_port)
-    for network in config.spec.cidrs:
-        for kind in ("unreachable", "local", "unicast"):
-            _quietly([program("ip"), "route", "del", kind, network])
+    datapath.remove(config.network())
+    _quietly([program("ip"), "link", "delete", layout.link_bridge])
+    firewall.close(layout)
 
 
 def remove_cgroups(layout: MachineLayout) -> None:
