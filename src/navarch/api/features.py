@@ -103,21 +103,30 @@ def _pairs(text: str) -> list[tuple[str, bool]]:
 
 # -- fields of features that are off
 
+PROJECTIONS_SINCE_1_37 = ("clusterTrustBundle", "podCertificate")
 Disable = Callable[["Obj", "Obj | None", Features], None]
 """(new, old or None on create, features): drops the fields of features that are off, unless the old object has them."""
 
 
-def without_group(*path: str) -> Disable:
+def drop_disabled_pod_fields(*path: str) -> Disable:
     """Drops the fields of features that are off from the pod spec at `path`."""
 
     def disable(new: Obj, old: Obj | None, features: Features) -> None:
-        if WORKLOADS in features.on:
-            return
-        spec = _at(new, path)
-        if spec is not None and "schedulingGroup" in spec and "schedulingGroup" not in (_at(old, path) or {}):
-            del spec["schedulingGroup"]
+        spec, before = _at(new, path) or {}, _at(old, path) or {}
+        if WORKLOADS not in features.on and "schedulingGroup" not in before:
+            spec.pop("schedulingGroup", None)
+        for source in () if releases.has(since="1.37") else _projections(spec):
+            for name in PROJECTIONS_SINCE_1_37:
+                if name in source and not any(name in each for each in _projections(before)):
+                    del source[name]
 
     return disable
+
+
+def _projections(spec: Obj) -> list[Obj]:
+    return [
+        each for volume in spec.get("volumes") or () for each in (volume.get("projected") or {}).get("sources") or ()
+    ]
 
 
 def _at(tree: Obj | None, path: Iterable[str]) -> Obj | None:

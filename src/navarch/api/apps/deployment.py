@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from navarch.api.features import without_group
+from navarch.api.features import drop_disabled_pod_fields
 from navarch.api.kind import SCALE, Column, Kind, Version, status_of
 from navarch.api.podspec import checks, workload
 from navarch.api.podspec.defaults import default_template
@@ -160,7 +160,7 @@ KIND = Kind(
         ),
     ),
     subresources=(SCALE, status_of("Deployment")),
-    disable=without_group("spec", "template", "spec"),
+    disable=drop_disabled_pod_fields("spec", "template", "spec"),
     defaults=defaults,
     prepare_update=prepare_update,
     prepare_status_update=prepare_status_update,

@@ -34,14 +34,15 @@ class Leniency:
 
     zero_replicas: bool = False
     any_target_version: bool = False
-    target_without_group: bool = False
+    target_drop_disabled_pod_fields: bool = False
     any_object_version: bool = False
 
 
 def validate_create(obj: Obj, errs: FieldErrors) -> None:
     target = obj["spec"].get("scaleTargetRef") or {}
     lenient = Leniency(
-        zero_replicas=releases.has(since="1.37"), target_without_group=target.get("kind") == "ReplicationController"
+        zero_replicas=releases.has(since="1.37"),
+        target_drop_disabled_pod_fields=target.get("kind") == "ReplicationController",
     )
     _spec(obj["spec"], lenient, errs)
 
@@ -57,7 +58,7 @@ def validate_update(new: Obj, old: Obj, errs: FieldErrors) -> None:
     lenient = Leniency(
         zero_replicas=old["spec"].get("minReplicas") == 0 or releases.has(since="1.37"),
         any_target_version=all(target.get(field, "") == was.get(field, "") for field in ("apiVersion", "kind")),
-        target_without_group=target.get("kind") == "ReplicationController",
+        target_drop_disabled_pod_fields=target.get("kind") == "ReplicationController",
         any_object_version=any(_version_wrong(d.get("apiVersion", ""), groupless=True) for d in described),
     )
     _spec(new["spec"], lenient, errs)
@@ -78,7 +79,7 @@ def _spec(spec: Obj, lenient: Leniency, errs: FieldErrors) -> None:
         errs.invalid("spec.maxReplicas", most, "must be greater than or equal to 1")
     if least is not None and most < least:
         errs.invalid("spec.maxReplicas", most, "must be greater than or equal to `minReplicas`")
-    wrong = "" if lenient.any_target_version else _reference_version(spec, lenient.target_without_group)
+    wrong = "" if lenient.any_target_version else _reference_version(spec, lenient.target_drop_disabled_pod_fields)
     _reference(spec.get("scaleTargetRef") or {}, "spec.scaleTargetRef", wrong, errs)
     metrics: Sequence[Obj] = spec.get("metrics") or ()
     for index, metric in enumerate(metrics):

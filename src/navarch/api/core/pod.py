@@ -6,7 +6,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
 from navarch.api.core import podresize
-from navarch.api.features import without_group
+from navarch.api.features import drop_disabled_pod_fields
 from navarch.api.kind import STATUS_VERBS, Kind, Subresource, Version, status_of
 from navarch.api.objects import is_terminal
 from navarch.api.podspec import checks
@@ -308,7 +308,7 @@ KIND = Kind(
         Subresource(name="resize", kind="Pod", verbs=STATUS_VERBS),
         status_of("Pod"),
     ),
-    disable=without_group("spec"),
+    disable=drop_disabled_pod_fields("spec"),
     defaults=defaults,
     prepare_create=prepare_create,
     prepare_status_update=prepare_status_update,

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from navarch.api.features import without_group
+from navarch.api.features import drop_disabled_pod_fields
 from navarch.api.kind import Column, Kind, Version
 from navarch.api.podspec.defaults import default_template
 from navarch.api.podspec.printing import NAME, labels_cell, template_cells
@@ -40,7 +40,7 @@ KIND = Kind(
     kind="PodTemplate",
     plural="podtemplates",
     versions=(Version(group="", version="v1", definition="io.k8s.api.core.v1.PodTemplate"),),
-    disable=without_group("template", "spec"),
+    disable=drop_disabled_pod_fields("template", "spec"),
     defaults=defaults,
     validate=validate,
     warnings=warnings,

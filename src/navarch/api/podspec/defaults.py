@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from navarch.api import releases
 from navarch.machinery import image_names
 from navarch.machinery.memo import remembered
 from navarch.machinery.types import Obj
@@ -13,8 +12,6 @@ CONTAINER_LISTS = ("initContainers", "containers", "ephemeralContainers")
 DEFAULT_MODE = 0o644
 PROBES = ("livenessProbe", "readinessProbe", "startupProbe")
 VOLUME_MODES = ("secret", "configMap", "downwardAPI", "projected")
-GATED_PROJECTIONS = ("clusterTrustBundle", "podCertificate")
-"""Dropped by releases before 1.37, as upstream does while their gates are closed; so is `stopSignal`, by all."""
 _SCALAR_VOLUME_DEFAULTS: dict[str, Obj] = {
     "iscsi": {"iscsiInterface": "default"},
     "rbd": {"pool": "rbd", "user": "admin", "keyring": "/etc/ceph/keyring"},
@@ -180,9 +177,6 @@ def _downward_items(source: Obj) -> None:
 
 def _projected(projected: Obj) -> None:
     for source in projected.get("sources") or ():
-        for name in GATED_PROJECTIONS:
-            if name in source and not releases.has(since="1.37"):
-                del source[name]
         if (downward := source.get("downwardAPI")) is not None:
             _downward_items(downward)
         if (token := source.get("serviceAccountToken")) is not None and token.get("expirationSeconds") is None:
