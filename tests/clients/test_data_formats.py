@@ -21,6 +21,7 @@ from navarch import __version__
 from navarch.cli.common import existing
 from navarch.cluster import data_format, state
 from navarch.cluster.certificates import Authority
+from navarch.node.layout import MachineLayout
 
 KEPT = sorted((Path(__file__).parents[1] / "data").glob("format-*"))
 MANY = "pods,services,deployments,replicasets,cronjobs,hpa,pdb,ingresses,roles,rolebindings,pvc,endpointslices,ships"
@@ -63,9 +64,13 @@ def test_a_folder_of_every_format_is_served(kept: Path, processes: Processes) ->
 def test_a_cluster_of_every_format_is_found(kept: Path, tmp_path: Path) -> None:
     (tmp_path / "old").mkdir()
     laid_out(kept, tmp_path / "old")
-    config = state.load("old", tmp_path, tmp_path / "run")
+    config = state.load(MachineLayout(name="old", state_root=tmp_path, run_root=tmp_path / "run"))
     assert config
-    assert (config.api_port, config.pod_cidr, config.service_cidr) == (6444, "10.80.0.0/16", "10.97.0.0/16")
+    assert (config.api_port, *config.spec.pod_cidrs, *config.spec.service_cidrs) == (
+        6444,
+        "10.80.0.0/16",
+        "10.97.0.0/16",
+    )
 
 
 @pytest.mark.parametrize(

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import contextlib
 import os
 import shutil
 import signal
@@ -15,13 +14,13 @@ from typing import Any
 import pytest
 from tests.support.harness import BIN, Cluster, Network, new_cluster, run, wait_for
 from tests.support.pods import container, pod
+from tests.support.remains import remains
 
 from navarch import testing
 from navarch.cluster import state
-from navarch.cluster.config import ClusterConfig
 from navarch.kubelet.configuration import KIND, VERSION
 from navarch.kubelet.cpu_manager import parse
-from navarch.node import node_paths, shims
+from navarch.node import shims
 from navarch.node.node_paths import KUBELET
 
 UNFRIENDLY = {
@@ -356,8 +355,8 @@ def test_shims_that_the_runtime_has_forgotten_end(beside: Cluster) -> None:
     """
     run("nsenter", f"--mount=/proc/{beside.process('containerd')}/ns/mnt", "sh", "-c", start)
     socket = Path((bundle / "address").read_text().removeprefix("unix://"))
-    wait_for("a shim", lambda: "forgotten" in shims.running(config) and socket.exists(), 10)
-    wait_for("its end", lambda: "forgotten" not in shims.running(config) and not bundle.exists())
+    wait_for("a shim", lambda: "forgotten" in shims.running(config.layout) and socket.exists(), 10)
+    wait_for("its end", lambda: "forgotten" not in shims.running(config.layout) and not bundle.exists())
     assert not socket.exists()
 
 
@@ -369,34 +368,12 @@ def containers_of(cluster: Cluster, container: str) -> list[int]:
     return [int(pid) for pid in files[0].read_text().split()]
 
 
-def remains(config: ClusterConfig) -> list[str]:
-    """What is left of a cluster on the machine."""
-    found: list[str] = []
-    for entry in Path("/proc").glob("[0-9]*/cmdline"):
-        with contextlib.suppress(OSError):
-            words = entry.read_bytes().replace(b"\0", b" ").decode(errors="replace")
-            if str(config.layout.run) in words or str(config.layout.containerd_socket) in words:
-                found.append(f"process {entry.parent.name}: {words}")
-    found += [str(p) for p in Path("/sys/fs/cgroup").glob(f"*{config.layout.cgroups.root}")]
-    found += [str(p) for p in Path("/sys/fs/cgroup").glob(f"*/{config.layout.cgroups.root.lstrip('/')}")]
-    mounts = Path("/proc/self/mountinfo").read_text().splitlines()
-    found += [line for line in mounts if str(config.layout.state) in line or str(config.layout.run) in line]
-    found += [
-        line for line in run("nft", "list", "tables").stdout.splitlines() if line.endswith(f" {config.layout.table}")
-    ]
-    found += [line for line in run("ip", "-o", "link").stdout.splitlines() if f" {config.layout.bridge}:" in line]
-    routes = run("ip", "route", "show", "table", "all").stdout.splitlines()
-    found += [r for r in routes if config.spec.pod_cidrs[0] in r or config.spec.service_cidrs[0] in r]
-    found += [str(file) for file in node_paths.CNI.glob("*/*") if str(config.layout.run) in file.read_text()]
-    return found + [str(path) for path in (config.layout.state, config.layout.run) if path.exists()]
-
-
 def test_down_leaves_nothing(beside: Cluster) -> None:
     config = beside.config
-    assert remains(config)
+    assert remains(config.nodes[0])
     start(beside, "last")
     beside.navarch("down")
-    assert remains(config) == []
+    assert remains(config.nodes[0]) == []
     assert "navarch-beside" not in beside.kubeconfig.read_text()
 
 
@@ -410,7 +387,7 @@ def test_a_cluster_whose_files_were_removed_by_hand_can_be_taken_down_and_made_a
         start(bereft, "orphan")
         shutil.rmtree(config.layout.state, ignore_errors=True)
         again()
-    assert remains(config) == []
+    assert remains(config.nodes[0]) == []
 
 
 def test_a_tests_cluster_can_have_real_containers(network: Network, archives: Path) -> None:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import ipaddress
+import itertools
 import os
 import pwd
 import socket
@@ -14,9 +15,12 @@ from typing import Any
 import pytest
 import yaml
 
-from navarch.cluster import kubeconfig, processes, state
+from navarch.cluster import kubeconfig, options, processes, ranges, state
 from navarch.cluster.config import ClusterConfig
+from navarch.cluster.errors import ClusterError
+from navarch.cluster.options import Options
 from navarch.host.supervisor import Process
+from navarch.node.layout import MachineLayout
 
 ADMIN: dict[str, Any] = {
     "apiVersion": "v1",
@@ -74,7 +78,7 @@ def test_the_context_before_is_current_again_in_whatever_order_clusters_go(
 ) -> None:
     user_file.parent.mkdir()
     user_file.write_text(yaml.safe_dump(kubeconfig.renamed(ADMIN, "work")))
-    clusters = {"": ClusterConfig(), "two": ClusterConfig(name="two")}
+    clusters = {"": ClusterConfig(), "two": ClusterConfig(layout=MachineLayout(name="two"))}
     for config in clusters.values():
         kubeconfig.add_to_user_file(config, ADMIN)
     kubeconfig.remove_from_user_file(clusters[first])
@@ -108,37 +112,60 @@ def test_several_files_are_read_together_and_the_first_that_exists_is_written(
 
 def test_every_cluster_has_a_context_of_its_own(user_file: Path) -> None:
     kubeconfig.add_to_user_file(ClusterConfig(), ADMIN)
-    kubeconfig.add_to_user_file(ClusterConfig(name="two"), ADMIN)
+    kubeconfig.add_to_user_file(ClusterConfig(layout=MachineLayout(name="two")), ADMIN)
     assert contexts(user_file) == {"names": ["navarch", "navarch-two"], "current": "navarch-two"}
 
 
+def create(name: str, root: Path, **asked: Any) -> ClusterConfig:
+    config = options.created(
+        MachineLayout(name=name, state_root=root / "state", run_root=root / "run"), Options(**asked)
+    )
+    state.save(config)
+    return config
+
+
 def test_clusters_share_neither_ranges_nor_ports(tmp_path: Path) -> None:
-    one, two = (state.create(name, tmp_path / "state", tmp_path / "run") for name in ("one", "two"))
-    for attribute in ("pod_cidr", "service_cidr", "api_port", "kubelet_port", "dns_port", "bridge", "table"):
-        assert getattr(one, attribute) != getattr(two, attribute)
-    assert one.node_port_range == two.node_port_range == (30000, 32767), "manifests name ports of upstream's range"
-    lower, upper = sorted(
-        (one.free_node_ports, two.free_node_ports)
-    )  # which is which depends on what runs here besides
+    one, two = (create(name, tmp_path) for name in ("one", "two"))
+    assert {*one.spec.cidrs, *one.link_cidrs, one.api_port}.isdisjoint({*two.spec.cidrs, *two.link_cidrs, two.api_port})
+    for attribute in ("kubelet_port", "dns_port", "bridge", "link_bridge", "table"):
+        assert getattr(one.layout, attribute) != getattr(two.layout, attribute)
+    lower, upper = sorted((one.free_node_ports, two.free_node_ports))  # it depends on what runs here besides
     assert 30000 <= lower[0] < lower[1] < upper[0] < upper[1] <= 32767
-    assert state.load("two", tmp_path / "state", tmp_path / "run") == two
-    assert [c.name for c in state.all_clusters(tmp_path / "state")] == ["one", "two"]
+    assert state.all_clusters(one.layout) == [one, two]
+
+
+@pytest.mark.parametrize(
+    "text", ["{", '{"api_port": "x"}', '{"kubernetes_version": "1.99"}', '{"spec": {"pod_cidrs": ["x"]}}']
+)
+def test_a_damaged_cluster_is_named_and_hinders_no_other(tmp_path: Path, text: str) -> None:
+    damaged = create("one", tmp_path).layout
+    (damaged.state / state.FILE).write_text(text)
+    with pytest.raises(OSError, match=r"one/cluster\.json cannot be read"):
+        state.load(damaged)
+    assert [create("two", tmp_path)] == state.all_clusters(damaged)
 
 
 def test_a_changed_option_is_applied_or_refused_by_name(tmp_path: Path) -> None:
-    config = state.create("one", tmp_path / "state", tmp_path / "run")
-    moved = state.changed(config, state.Options(feature_gates="GenericWorkload=true", pod_range=config.pod_cidr))
-    assert moved.feature_gates == "GenericWorkload=true" and moved.api_port == config.api_port
-    with pytest.raises(state.ClusterError, match="--service-cidr: cluster one has"):
-        state.changed(config, state.Options(service_range="10.9.0.0/16"))
+    config = create("one", tmp_path)
+    moved = options.changed(config, Options(feature_gates="GenericWorkload=true", pod_cidrs=config.spec.pod_cidrs[:1]))
+    assert options.differences(config, moved) == {"feature_gates": "GenericWorkload=true"}
+    with pytest.raises(ClusterError, match="--service-cidr: cluster one has"):
+        options.changed(config, Options(service_cidrs=("10.9.0.0/16",)))
+
+
+def test_nodes_are_added_in_the_gaps_and_taken_away_by_name_only() -> None:
+    config = ClusterConfig(node_name="a", local_nodes=(3,))
+    assert [node.name for node in options.changed(config, Options(nodes=4)).nodes] == ["a", "a-2", "a-3", "a-4"]
+    with pytest.raises(ClusterError, match="navarch node remove a-3"):
+        options.changed(config, Options(nodes=1))
 
 
 def test_a_port_of_somebody_else_is_refused_before_anything_is_made(tmp_path: Path) -> None:
     with socket.create_server(("127.0.0.1", 0)) as taken:
         port = taken.getsockname()[1]
-        with pytest.raises(state.ClusterError, match=f"--api-port: .*listens at port {port} already"):
-            state.create("one", tmp_path / "state", tmp_path / "run", state.Options(api_port=port))
-        assert state.load("one", tmp_path / "state", tmp_path / "run") is None
+        with pytest.raises(ClusterError, match=f"--api-port: .*listens at port {port} already"):
+            create("one", tmp_path, api_port=port)
+        assert not (tmp_path / "state").exists()
 
 
 @pytest.mark.parametrize(
@@ -151,33 +178,32 @@ def test_a_port_of_somebody_else_is_refused_before_anything_is_made(tmp_path: Pa
     ],
 )
 def test_ranges_keep_clear_of_the_machines_networks(networks: list[str], pods: str) -> None:
-    around = [ipaddress.IPv4Network(n) for n in networks]
-    config = state.with_ranges(ClusterConfig(), around)
-    own = [ipaddress.IPv4Network(n) for n in (config.pod_cidr, config.service_cidr)]
-    assert config.pod_cidr == pods
-    assert not own[0].overlaps(own[1]) and not any(o.overlaps(n) for o in own for n in around)
+    chosen = ranges.choose((4, 6), 0, [*networks, "fd00::/8"])
+    assert chosen.pods[0] == pods
+    every = [ipaddress.ip_network(cidr) for cidr in (*itertools.chain(*chosen), *networks, "fd00::/8")]
+    assert not any(a.version == b.version and a.overlaps(b) for a, b in itertools.combinations(every, 2))
 
 
-def test_a_chosen_range_that_the_machine_uses_is_refused() -> None:
-    with pytest.raises(state.ClusterError, match=r"--pod-cidr: 10\.1\.0\.0/16 overlaps with 10\.1\.2\.0/24"):
-        state.with_ranges(
-            ClusterConfig(), [ipaddress.IPv4Network("10.1.2.0/24")], state.Options(pod_range="10.1.0.0/16")
-        )
+def test_a_chosen_range_that_is_in_use_is_refused() -> None:
+    with pytest.raises(ClusterError, match=r"--pod-cidr: 10\.1\.0\.0/16 overlaps with 10\.1\.2\.0/24"):
+        ranges.choose((4,), 0, ["10.1.2.0/24"], pods=["10.1.0.0/16"])
+    with pytest.raises(ClusterError, match=r"--service-cidr: 10\.1\.2\.0/24 overlaps with 10\.1\.0\.0/16"):
+        ranges.choose((4,), 0, [], pods=["10.1.0.0/16"], services=["10.1.2.0/24"])
 
 
 def test_proxies_are_not_for_the_clusters_own_addresses() -> None:
     given = {"HTTPS_PROXY": "http://proxy:3128", "no_proxy": "intern", "TMPDIR": "/tmp/user/1000", "KUBECONFIG": "x"}
-    config = ClusterConfig()
-    environment = processes.environment_of(config, given)
+    spec = ClusterConfig().spec
+    environment = processes.environment_of(spec, given)
     assert environment["HTTPS_PROXY"] == "http://proxy:3128"
-    assert {"intern", config.pod_cidr, config.service_cidr, "127.0.0.1"} <= set(environment["NO_PROXY"].split(","))
+    assert {"intern", *spec.pod_cidrs, *spec.service_cidrs, "127.0.0.1"} <= set(environment["NO_PROXY"].split(","))
     assert not {"TMPDIR", "KUBECONFIG"} & set(environment)
 
 
 @pytest.mark.parametrize("name", ["", "-a", "A", "a_b", "a" * 21, "../x", "images"])
 def test_bad_cluster_names_are_refused(tmp_path: Path, name: str) -> None:
-    with pytest.raises(state.ClusterError, match="no name for a cluster"):
-        state.create(name, tmp_path, tmp_path)
+    with pytest.raises(ClusterError, match="no name for a cluster"):
+        create(name, tmp_path)
 
 
 def test_a_process_is_known_by_its_start_time_too(tmp_path: Path) -> None:

@@ -18,6 +18,7 @@ from navarch.api.well_known import SERVICE_NAME
 from navarch.client.backends import endpoints
 from navarch.client.interface import Resource
 from navarch.client.resources import ENDPOINT_SLICES, ENDPOINTS, NODES, SERVICES
+from navarch.cluster.state import MAX_CLUSTERS
 from navarch.controlloop.plan import Action, Caches, Create, Delete, Patch, Plan, Watch
 from navarch.host.hostname import family
 from navarch.machinery.clock import World
@@ -112,7 +113,8 @@ def server_of(node: Obj | None) -> Server | None:
     ]
     try:
         found = Server(node["metadata"]["name"], addresses[0], MachineLayout(index=int(index)))
-        return None if ipaddress.ip_address(found.address).is_loopback else found
+        fits = found.layout.index in range(MAX_CLUSTERS) and not ipaddress.ip_address(found.address).is_loopback
+        return found if fits else None
     except (IndexError, ValueError):
         return None
 
