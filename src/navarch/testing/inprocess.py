@@ -16,9 +16,9 @@ from navarch.apiserver.auth.configuration import Authentication
 from navarch.apiserver.config import ApiServerConfig
 from navarch.apiserver.server import ApiServer
 from navarch.client.resources import STORAGE_CLASSES
+from navarch.cluster.addons.objects import STANDARD
 from navarch.cluster.certificates import Authority, new_key_pem
 from navarch.cluster.controlplane import ApiProcess, ControlPlane, ServingConfig
-from navarch.cluster.storage import STANDARD
 from navarch.machinery.clock import RealWorld, World
 from navarch.machinery.errors import StatusError
 from navarch.machinery.types import GroupResource
