@@ -1,4 +1,4 @@
-"""Says of objects that nothing in the cluster acts on: load balancers, ingresses and network policies, until something does."""
+"""Says of objects that nothing in the cluster acts on: load balancers and ingresses, until something does."""
 
 from __future__ import annotations
 
@@ -17,7 +17,6 @@ from navarch.machinery.types import Key, Obj
 
 INGRESSES = Resource("networking.k8s.io", "v1", "ingresses")
 INGRESS_CLASSES = Resource("networking.k8s.io", "v1", "ingressclasses", namespaced=False)
-NETWORK_POLICIES = Resource("networking.k8s.io", "v1", "networkpolicies")
 PATIENCE = 15.0
 """Seconds that whoever may be there has to give an address."""
 REMIND_SECONDS = 1800.0
@@ -25,11 +24,10 @@ REMIND_SECONDS = 1800.0
 
 
 class Lack(NamedTuple):
-    """An event's reason and message, and how old the object is before it is told."""
+    """An event's reason and message."""
 
     reason: str
     message: str
-    after: float = PATIENCE
 
 
 def _has_address(obj: Obj) -> bool:
@@ -57,15 +55,6 @@ def ingress_lack(ingress: Obj, caches: Caches) -> Lack | None:
         return None
     found = f'there is no ingress class "{name}"' if name else "it names no ingress class"
     return Lack("NoIngressController", f"No ingress controller in this cluster serves this Ingress: {found}")
-
-
-def policy_lack(policy: Obj, caches: Caches) -> Lack | None:
-    return Lack(
-        "NotEnforced",
-        "This cluster's network does not enforce network policies: traffic is as free as without this one, unless an agent "
-        "that was installed besides restricts it",
-        0.0,
-    )
 
 
 class Observed(NamedTuple):
@@ -96,7 +85,7 @@ class UnservedController:
         lack, found = observed.lack, observed.object
         if lack is None:
             return Plan(reasons=["something acts on it"])
-        left = parse_time(found["metadata"]["creationTimestamp"]) + lack.after - now
+        left = parse_time(found["metadata"]["creationTimestamp"]) + PATIENCE - now
         if left > 0:
             return Plan(requeue_after=left, reasons=["something may act on it yet"])
         event = RecordEvent(found, "Warning", lack.reason, lack.message)
@@ -107,5 +96,4 @@ def unserved_controllers() -> list[UnservedController]:
     return [
         UnservedController(SERVICES, balancer_lack),
         UnservedController(INGRESSES, ingress_lack, INGRESS_CLASSES),
-        UnservedController(NETWORK_POLICIES, policy_lack),
     ]

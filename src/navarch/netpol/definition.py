@@ -1,26 +1,22 @@
-"""The CustomResourceDefinition of ClusterNetworkPolicy, and the part of the control plane that keeps one there."""
+"""The CustomResourceDefinition of ClusterNetworkPolicy, and the controller that keeps one there."""
 
 from __future__ import annotations
 
-import asyncio
-import logging
 from collections.abc import Sequence
+from typing import NamedTuple
 
-from navarch.client.informer import Informer
-from navarch.client.interface import Client
-from navarch.client.resources import CLUSTER_NETWORK_POLICIES, CUSTOM_RESOURCE_DEFINITIONS
+from navarch.client.resources import CLUSTER_NETWORK_POLICIES, CUSTOM_RESOURCE_DEFINITIONS, NAMESPACES
+from navarch.controlloop.plan import Caches, Create, Patch, Plan, Watch
 from navarch.machinery.clock import World
-from navarch.machinery.errors import StatusError
-from navarch.machinery.types import Obj
-
-log = logging.getLogger(__name__)
+from navarch.machinery.trees import get
+from navarch.machinery.types import Key, Obj, key_of
 
 GROUP, VERSION, PLURAL, _ = CLUSTER_NETWORK_POLICIES
 NAME = f"{PLURAL}.{GROUP}"
-MANAGER = "navarch-network-policy"
+KEY = Key("", NAME)
 MARK = "navarch.io/built-in"
 PAUSE_SECONDS = 2.0
-"""Between a change and the look at it: who replaces the definition is not raced."""
+"""After a deletion, so that who replaces the definition is not raced."""
 TEXT: Obj = {"type": "string"}
 
 
@@ -145,50 +141,45 @@ def definition() -> Obj:
     }
 
 
-class DefinitionKeeper:
+class Observed(NamedTuple):
+    definition: Obj | None
+    pause: float
+
+
+class DefinitionController:
     """Creates the definition whenever there is none. One that is there is never overwritten, whoever made it."""
 
-    def __init__(self, client: Client, world: World) -> None:
-        self._client, self._world = client, world
-        self._informer = Informer(client, CUSTOM_RESOURCE_DEFINITIONS, world, field_selector=f"metadata.name={NAME}")
-        self._due = asyncio.Event()
-        self._task: asyncio.Task[None] | None = None
+    name = "cluster-network-policy-definition-controller"
 
-    async def start(self) -> None:
-        self._informer.add_handler(lambda old, new: self._due.set())
-        self._informer.start()
-        await asyncio.shield(self._informer.synced)
-        await self._ensure()
-        self._task = asyncio.create_task(self._run())
+    def __init__(self, world: World) -> None:
+        self._world, self._paused_until = world, 0.0
+        # Every cluster has a namespace, so there is a first look also where the definition is missing.
+        first_look = Watch(NAMESPACES, lambda old, new, caches: () if old else [KEY])
+        self.watches: Sequence[Watch] = Watch(CUSTOM_RESOURCE_DEFINITIONS, self._keys), first_look
 
-    async def stop(self) -> None:
-        if self._task:
-            self._task.cancel()
-        await self._informer.stop()
+    def _keys(self, old: Obj | None, new: Obj | None, caches: Caches) -> Sequence[Key]:
+        if old and not new and key_of(old) == KEY:
+            self._paused_until = self._world.monotonic() + PAUSE_SECONDS
+        return [KEY]
 
-    async def _run(self) -> None:
-        while await self._due.wait():
-            await self._world.sleep(PAUSE_SECONDS)
-            self._due.clear()
-            await self._ensure()
+    def observe(self, key: Key, caches: Caches) -> Observed:
+        return Observed(caches[CUSTOM_RESOURCE_DEFINITIONS].get(*key), self._paused_until - self._world.monotonic())
 
-    async def _ensure(self) -> None:
-        try:
-            path, query = CUSTOM_RESOURCE_DEFINITIONS.path(), {"fieldManager": MANAGER}
-            found = self._informer.get("", NAME) or await self._client.raw("POST", path, query, definition())
-            await self._disown(found)
-        except (StatusError, OSError) as error:
-            log.warning("the definition %s is not written yet: %s", NAME, error)
-            self._due.set()
+    def reconcile(self, observed: Observed, now: float) -> Plan:
+        if observed.definition is None:
+            if observed.pause > 0:
+                return Plan(requeue_after=observed.pause, reasons=["somebody may be about to replace the definition"])
+            return Plan([Create(CUSTOM_RESOURCE_DEFINITIONS, definition(), exists_ok=True)], reasons=["it is missing"])
+        metadata = observed.definition["metadata"]
+        managers: list[Obj] = metadata.get("managedFields", [])
+        if (disowned := [_disowned(entry) for entry in managers]) == managers:
+            return Plan(reasons=["it is there"])
+        patch = {"metadata": {"resourceVersion": metadata["resourceVersion"], "managedFields": disowned}}
+        why = "a server-side apply of the published definition would conflict with the fields that we own"
+        return Plan([Patch(CUSTOM_RESOURCE_DEFINITIONS, KEY, patch, conflict_ok=True)], reasons=[why])
 
-    async def _disown(self, found: Obj) -> None:
-        """Gives up every field but a mark, so that a server-side apply of the published definition meets no conflict."""
-        mark: Obj = {"f:metadata": {"f:annotations": {f"f:{MARK}": {}}}}
-        for index, entry in enumerate(found["metadata"].get("managedFields", ())):
-            if entry.get("manager") == MANAGER and entry.get("fieldsV1") != mark:
-                at = f"/metadata/managedFields/{index}"
-                patch = [
-                    {"op": "test", "path": f"{at}/manager", "value": MANAGER},
-                    {"op": "replace", "path": f"{at}/fieldsV1", "value": mark},
-                ]
-                await self._client.patch(CUSTOM_RESOURCE_DEFINITIONS, NAME, patch, type="json")
+
+def _disowned(entry: Obj) -> Obj:
+    """Returns an entry of managedFields that owns nothing but our mark, if it owns that."""
+    is_ours = get(entry, "fieldsV1", "f:metadata", "f:annotations", f"f:{MARK}", default=None) is not None
+    return {**entry, "fieldsV1": {"f:metadata": {"f:annotations": {f"f:{MARK}": {}}}}} if is_ours else entry

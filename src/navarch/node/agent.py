@@ -27,6 +27,8 @@ from navarch.kubelet.cri import wait_until_ready
 from navarch.kubelet.volumes.provisioner import LocalProvisioner
 from navarch.machinery.clock import RealWorld, World
 from navarch.machinery.errors import StatusError
+from navarch.netpol.enforcer import Enforcer, EnforcerConfig
+from navarch.netpol.rules import Settings
 from navarch.network.pod_network import PodNetwork
 from navarch.node import firewall, preload, runtime, shims
 from navarch.node.config import STARTED, NodeConfig
@@ -111,6 +113,11 @@ def proxy_config(node: NodeConfig, node_ips: tuple[str, ...]) -> ProxyConfig:
     )
 
 
+def enforcer_config(node: NodeConfig) -> EnforcerConfig:
+    settings = Settings(node.name, node.layout.bridge, node.spec.pod_cidrs, (node.spec.dns_ip,))
+    return EnforcerConfig(settings, node.layout.table, node.layout.run / "sandboxes.json")
+
+
 def dns_config(node: NodeConfig, node_ips: tuple[str, ...]) -> DnsConfig:
     return DnsConfig(
         addresses=node_ips,
@@ -136,10 +143,13 @@ class Node:
             CertificateManager(files.client, config.name, client, world, use=client.identify),
             CertificateManager(files.serving, config.name, client, world, addresses=node_ips),
         )
-        settings, serving = kubelet_config(config, node_ips), TlsConfig(certificate=files.serving, key=files.serving)
+        policies = Enforcer(enforcer_config(config), client, informers, world)
+        settings = replace(kubelet_config(config, node_ips), secure_sandbox=policies.admit)
+        serving = TlsConfig(certificate=files.serving, key=files.serving)
         self.kubelet = build(
             settings, layout.containerd_socket, client, world, serving, files.ca.read_bytes(), files.client, renewed
         )
+        self.kubelet.cri.measures.metrics.include(policies.metrics)
         self._network = PodNetwork(config.network(node_ips), client, informers, world)
         proxy = Proxy(proxy_config(config, node_ips), client, informers, world)
         self._network.on_silent_nodes(proxy.set_silent_nodes)
@@ -147,6 +157,7 @@ class Node:
             self.kubelet,
             self._network,
             proxy,
+            policies,
             DnsServer(dns_config(config, node_ips), client, informers, world),
             ControllerLoop(LocalProvisioner((config.name,), layout.volumes), client, informers, world, concurrency=2),
             *([Gateway(config, node_ips, world)] if config.link_cidrs else []),

@@ -4,11 +4,13 @@ from __future__ import annotations
 
 from typing import Any
 
+import pytest
+
 from navarch.api.well_known import LOAD_BALANCER_CLEANUP
 from navarch.client.interface import Resource
 from navarch.client.resources import SERVICES
 from navarch.controllers import unserved
-from navarch.controllers.unserved import INGRESS_CLASSES, NETWORK_POLICIES, Lack, UnservedController
+from navarch.controllers.unserved import INGRESS_CLASSES, INGRESSES, Lack, UnservedController
 from navarch.controlloop.plan import RecordEvent
 from navarch.machinery.clock import parse_time
 from navarch.machinery.types import GroupResource, Obj
@@ -59,9 +61,12 @@ def test_ingresses_whose_class_is_there_are_somebodys() -> None:
     assert lack({})
 
 
-async def test_a_policy_is_told_of_at_once() -> None:
+async def test_an_ingress_is_told_of(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(unserved, "PATIENCE", 0.0)
     async with api_server() as server, control_plane(server, Options(controllers=True)):
-        policy = {"metadata": {"name": "deny"}, "spec": {"podSelector": {}}}
-        await server.system.create(NETWORK_POLICIES, policy, "default")
+        spec = {"defaultBackend": {"service": {"name": "web", "port": {"number": 80}}}}
+        await server.system.create(INGRESSES, {"metadata": {"name": "web"}, "spec": spec}, "default")
         events = server.core.registries[GroupResource("", "events")].cache
-        await until("it is told", lambda: any(e.obj["reason"] == "NotEnforced" for e in events.range("default")))
+        await until(
+            "it is told", lambda: any(e.obj["reason"] == "NoIngressController" for e in events.range("default"))
+        )

@@ -7,13 +7,14 @@ from collections.abc import AsyncGenerator
 import pytest
 from tests.support.network_policies import cluster_policy
 
-from navarch.client.informer import Informer
+from navarch.client.informer import Informer, InformerFactory
 from navarch.client.interface import Client
 from navarch.client.resources import CLUSTER_NETWORK_POLICIES, CUSTOM_RESOURCE_DEFINITIONS
+from navarch.controlloop.loop import ControllerLoop
 from navarch.machinery.clock import RealWorld
 from navarch.machinery.errors import StatusError
 from navarch.netpol import definition
-from navarch.netpol.definition import NAME, DefinitionKeeper
+from navarch.netpol.definition import NAME, DefinitionController, Observed
 from navarch.testing.inprocess import api_server, until
 
 
@@ -21,11 +22,14 @@ from navarch.testing.inprocess import api_server, until
 async def client(monkeypatch: pytest.MonkeyPatch) -> AsyncGenerator[Client]:
     monkeypatch.setattr(definition, "PAUSE_SECONDS", 0.05)
     async with api_server() as server:
-        keeper = DefinitionKeeper(server.system, server.world)
-        await keeper.start()
+        informers = InformerFactory(server.system, server.world)
+        loop = ControllerLoop(DefinitionController(server.world), server.system, informers, server.world, concurrency=1)
+        informers.start()
+        await loop.start()
         await until("it is served", lambda: server.system.create(CLUSTER_NETWORK_POLICIES, cluster_policy("first")))
         yield server.system
-        await keeper.stop()
+        await loop.stop()
+        await informers.stop()
 
 
 async def test_mistakes_are_refused_by_field(client: Client) -> None:
@@ -46,14 +50,15 @@ async def test_mistakes_are_refused_by_field(client: Client) -> None:
 
 
 async def test_another_definition_is_applied_without_conflict_and_stays(client: Client) -> None:
+    async def is_disowned() -> bool:
+        return "f:versions" not in str((await client.get(CUSTOM_RESOURCE_DEFINITIONS, NAME))["metadata"])
+
+    await until("nobody owns the versions", is_disowned)
     other = definition.definition()
     other["metadata"]["annotations"] = {"api-approved.kubernetes.io": "https://example.com/later"}
     other["spec"]["versions"][0]["schema"]["openAPIV3Schema"]["description"] = "Theirs."
     applied = await client.patch(CUSTOM_RESOURCE_DEFINITIONS, NAME, other, type="apply", field_manager="theirs")
-    restarted = DefinitionKeeper(client, RealWorld())
-    await restarted.start()
-    await restarted.stop()
-    assert (await client.get(CUSTOM_RESOURCE_DEFINITIONS, NAME))["spec"] == applied["spec"]
+    assert not DefinitionController(RealWorld()).reconcile(Observed(applied, 0), 0).actions
     assert await client.get(CLUSTER_NETWORK_POLICIES, "first")
 
 

@@ -9,11 +9,12 @@ from contextlib import suppress
 
 from navarch.api.well_known import JOINING_NODES, LOCAL_PROVISIONER
 from navarch.client.interface import Client, Resource
-from navarch.client.resources import CONFIG_MAPS, STORAGE_CLASSES
+from navarch.client.resources import CONFIG_MAPS, CUSTOM_RESOURCE_DEFINITIONS, STORAGE_CLASSES
 from navarch.cluster.pki import ADMINISTRATORS, KUBELET_CLIENT
 from navarch.host import config_file
 from navarch.machinery.errors import StatusError
 from navarch.machinery.types import Obj
+from navarch.netpol.definition import definition
 from navarch.node.identity import GROUP as NODES
 from navarch.node.spec import CONFIG_MAP, CONFIG_MAP_FIELD, ClusterSpec
 
@@ -48,6 +49,7 @@ RULES = {
     ],
     "navarch:addon-manager": [
         _rule("", "services endpoints", "create patch"),
+        _rule("apiextensions.k8s.io", "customresourcedefinitions", "create patch"),
         _rule("discovery.k8s.io", "endpointslices", "create patch delete"),
         _rule("certificates.k8s.io", "certificatesigningrequests/approval", "update"),
         _rule("certificates.k8s.io", "signers", "approve") | {"resourceNames": ["kubernetes.io/kubelet-serving"]},
@@ -100,6 +102,8 @@ def _reference(kind: str, name: str) -> Obj:
 async def publish(api: Client, spec: ClusterSpec) -> None:
     """Writes what is missing or differs. A cluster is fresh until it has the role of local volumes."""
     if await _find(api, CLUSTER_ROLES, {"name": LOCAL_VOLUMES}) is None:
+        with suppress(StatusError):  # its controller would come later than the first nodes; one that is there stays
+            await api.create(CUSTOM_RESOURCE_DEFINITIONS, definition())
         await asyncio.gather(*(_ensure(api, *each) for each in GIVEN_ONCE))
     await asyncio.gather(*(_ensure(api, *each) for each in kept(spec)))
 
