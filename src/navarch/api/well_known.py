@@ -6,6 +6,8 @@ well_known_taints.go)."""
 HOSTNAME = "kubernetes.io/hostname"
 OS, ARCH = "kubernetes.io/os", "kubernetes.io/arch"
 ZONE, REGION = "topology.kubernetes.io/zone", "topology.kubernetes.io/region"
+POD_NETWORK = "navarch.io/pod-network"
+"""How a node is attached to the network, in JSON."""
 
 # -- taints of nodes
 

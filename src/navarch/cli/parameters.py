@@ -9,6 +9,7 @@ from contextlib import suppress
 import click
 
 from navarch.host import hostname
+from navarch.node.spec import ClusterSpec
 
 DNS_NAME = r"[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*"
 
@@ -107,3 +108,14 @@ class BindAddress(click.ParamType[str]):
         if value not in own:
             self.fail(f"{value} is no address of this machine: {', '.join(own)}", param, ctx)
         return value
+
+
+class LoadBalancerPool(click.ParamType[tuple[str, ...]]):
+    name = "RANGE,...|off"
+
+    def convert(self, value: str, param: click.Parameter | None, ctx: click.Context | None) -> tuple[str, ...]:
+        pool = tuple(text.strip() for text in value.split(",")) if value else ()
+        try:
+            return ClusterSpec(load_balancer_pool=pool).load_balancer_pool
+        except ValueError as error:
+            self.fail(str(error), param, ctx)

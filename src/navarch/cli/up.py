@@ -20,7 +20,7 @@ from navarch.cli.common import (
     place_of,
     quiet_option,
 )
-from navarch.cli.parameters import BindAddress, Ranges
+from navarch.cli.parameters import BindAddress, LoadBalancerPool, Ranges
 from navarch.cluster import state
 from navarch.cluster.options import FAMILIES, Options
 
@@ -52,6 +52,12 @@ from navarch.cluster.options import FAMILIES, Options
     "service_cidrs",
     type=Ranges(ipv6=(64, 120)),
     help="Addresses of Services. [default: 10.96.0.0/16, or a free one]",
+)
+@click.option(
+    "--load-balancer-pool",
+    type=LoadBalancerPool(),
+    help="Free addresses of your network for Services of type LoadBalancer, as CIDR or FIRST-LAST; `off` leaves such "
+    "Services to others. [default: a private range, and this machine's address]",
 )
 @click.option("--encrypted/--no-encrypted", help="Encrypt the pod network between nodes, with WireGuard.")
 @click.option("--hardened/--no-hardened", help="Follow the CIS benchmark: Pod Security `baseline`, seccomp, and more.")

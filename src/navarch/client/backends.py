@@ -8,7 +8,9 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import NamedTuple
 
-from navarch.api.well_known import SERVICE_NAME
+import orjson
+
+from navarch.api.well_known import POD_NETWORK, SERVICE_NAME
 from navarch.client import resources
 from navarch.client.informer import InformerFactory
 from navarch.machinery.types import Key, Obj, key_of
@@ -107,6 +109,14 @@ def service_of(piece: Obj) -> Key | None:
     """Returns the Service that an EndpointSlice belongs to."""
     name = service_name(piece["metadata"].get("labels") or {})
     return Key(piece["metadata"]["namespace"], name) if name else None
+
+
+def gateway_of(node: Obj | None) -> str:
+    """Returns the node by which the world reaches this one's endpoints; "" where it reaches them directly."""
+    try:
+        return str(orjson.loads(node["metadata"]["annotations"][POD_NETWORK])["behind"]) if node else ""
+    except (KeyError, TypeError, ValueError):
+        return ""
 
 
 class Backends:

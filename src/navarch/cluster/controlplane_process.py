@@ -96,6 +96,7 @@ class ControlPlaneProcess:
         )
         await plane.serve(manager, scheduler, root_ca.encode())
         await plane.start(spec, root_ca, signing=paths.authority(), more=self._own_controllers())
+        await self._start_cloud(plane)
         gc.collect()
         gc.freeze()
         log.info("controllers and scheduler run")
@@ -123,6 +124,18 @@ class ControlPlaneProcess:
                 ServingApprovingController(lambda: Reserved(first, self._names, spec.cidrs)), objects.ADDON_MANAGER, 1
             ),
         ]
+
+    async def _start_cloud(self, plane: ControlPlane) -> None:
+        """Starts the cloud's controllers on the caches of the others, with which they also stop."""
+        from navarch.cloud import manager
+        from navarch.cluster import load_balancers
+
+        running, config, world = plane.controllers, self._config, self._world
+        assert running
+        provider = load_balancers.provider(config, running.informers, world)
+        for loop in manager.loops(provider, config.spec.pod_cidrs, plane.client_for, running.informers, world):
+            running.loops[loop.name] = loop
+            await loop.start()
 
     async def _refresh(self, api: ApiProcess) -> None:
         kept = state.load(self._config.layout)

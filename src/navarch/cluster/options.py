@@ -8,6 +8,7 @@ from dataclasses import dataclass, fields, replace
 from pathlib import Path
 from typing import Any
 
+from navarch.cloud.nocloud.pool import Pool
 from navarch.cluster import ranges, state
 from navarch.cluster.config import ClusterConfig
 from navarch.cluster.errors import ClusterError
@@ -50,6 +51,7 @@ def created(place: MachineLayout, options: Options = Options()) -> ClusterConfig
         config.spec, pod_cidrs=chosen.pods, service_cidrs=chosen.services, load_balancer_cidrs=chosen.load_balancers
     )
     config = replace(config, spec=spec, link_cidrs=chosen.link)
+    _judge_pool(config)
     if options.api_port is None:
         return replace(config, api_port=_free_port(FIRST_API_PORT + layout.index, config.bind_address))
     _judge_port(config)
@@ -73,6 +75,8 @@ def changed(config: ClusterConfig, options: Options) -> ClusterConfig:
                 f"`navarch down --name {config.name}` first, or choose another --name"
             )
     new = _with(config, replace(options, pod_cidrs=None, service_cidrs=None))
+    if new.spec.load_balancer_pool != spec.load_balancer_pool:
+        _judge_pool(new)
     if new.api_port != config.api_port:
         _judge_port(new)
     return new
@@ -132,6 +136,16 @@ def _local_nodes(config: ClusterConfig, wanted: int | None) -> tuple[int, ...]:
         )
     free = (number for number in itertools.count(2) if number not in config.local_nodes)
     return tuple(sorted([*config.local_nodes, *itertools.islice(free, more)]))
+
+
+def _judge_pool(config: ClusterConfig) -> None:
+    """Refuses a pool with addresses that are in use, as a whole subnet is that somebody gives by mistake."""
+    pool = config.spec.announced
+    if pool and (used := pool & Pool.parse((*config.spec.cidrs, *config.nodes[0].addresses(), "127.0.0.0/8", "::1"))):
+        raise ClusterError(
+            f"--load-balancer-pool: this machine or cluster uses {used} already; "
+            "give only addresses of the nodes' network that nobody has"
+        )
 
 
 def _judge_port(config: ClusterConfig) -> None:

@@ -9,11 +9,12 @@ from typing import NamedTuple
 
 import orjson
 
+from navarch.api.well_known import POD_NETWORK
 from navarch.machinery.trees import get
 from navarch.machinery.types import Obj
 from navarch.network.config import Address, Interface, Network, NetworkConfig
 
-ANNOTATION = "navarch.io/pod-network"
+ANNOTATION = POD_NETWORK
 MOST_LINKS = 32
 LEAST_MTU, MOST_MTU = 1280, 65535
 PUBLIC_KEY = re.compile(r"[A-Za-z0-9+/]{42}[AEIMQUYcgkosw048]=")

@@ -11,6 +11,7 @@ from dataclasses import replace
 
 from navarch.client.http import HttpClient
 from navarch.client.informer import InformerFactory
+from navarch.cloud.nocloud.announcer import Announcer, AnnouncerConfig
 from navarch.controlloop.loop import ControllerLoop
 from navarch.dns.server import DnsConfig, DnsServer
 from navarch.host import hostname
@@ -153,11 +154,15 @@ class Node:
         self._network = PodNetwork(config.network(node_ips), client, informers, world)
         proxy = Proxy(proxy_config(config, node_ips), client, informers, world)
         self._network.on_silent_nodes(proxy.set_silent_nodes)
+        announcing = AnnouncerConfig(node_name=config.name, pool=config.spec.announced, table=layout.table)
+        announcer = Announcer(announcing, client, informers, world)
+        self._network.on_silent_nodes(announcer.set_silent_nodes)
         self._parts: list[Agent] = [
             self.kubelet,
             self._network,
             proxy,
             policies,
+            announcer,
             DnsServer(dns_config(config, node_ips), client, informers, world),
             ControllerLoop(LocalProvisioner((config.name,), layout.volumes), client, informers, world, concurrency=2),
             *([Gateway(config, node_ips, world)] if config.link_cidrs else []),

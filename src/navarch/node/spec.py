@@ -8,9 +8,12 @@ from __future__ import annotations
 import ipaddress
 from dataclasses import dataclass
 
+from navarch.cloud.nocloud.pool import Pool
 from navarch.machinery.types import Key
 
 CONFIG_MAP, CONFIG_MAP_FIELD = Key("kube-system", "navarch-config"), "ClusterSpec"
+NO_LOAD_BALANCERS = ("off",)
+"""The pool of a cluster that leaves load balancers to somebody else."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -35,6 +38,12 @@ class ClusterSpec:
             raise ValueError("a cluster has ranges for pods and for Services")
         for cidr in self.cidrs:
             ipaddress.ip_network(cidr)
+        _ = self.announced
+
+    @property
+    def announced(self) -> Pool:
+        """The addresses that nodes may answer for on their links."""
+        return Pool.parse(() if self.load_balancer_pool == NO_LOAD_BALANCERS else self.load_balancer_pool)
 
     @property
     def cidrs(self) -> tuple[str, ...]:

@@ -7,6 +7,7 @@ import subprocess
 from collections.abc import Iterator
 from pathlib import Path
 
+from navarch.cloud.nocloud import links as announced
 from navarch.host.platform import program
 from navarch.host.supervisor import Process
 from navarch.kernel import nft
@@ -22,6 +23,8 @@ CGROUP_ROOT = Path("/sys/fs/cgroup")
 def remove_network(config: NodeConfig) -> None:
     """Removes the bridges, the rules and the routes."""
     layout = config.layout
+    with contextlib.suppress(OSError, nft.NftError):
+        announced.remove(layout.table)
     with contextlib.suppress(nft.NftError):
         for table in (each["table"] for each in nft.ask("list tables") if "table" in each):
             if table["name"].partition(".")[0] == layout.table:

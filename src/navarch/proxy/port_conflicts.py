@@ -9,9 +9,9 @@ import errno
 import socket
 from collections.abc import Mapping
 
-from navarch.kernel import nft_batch
+from navarch.kernel import nfnetlink, nft_batch
 from navarch.proxy import rules
-from navarch.proxy.services import Family, Frontend
+from navarch.proxy.services import IPV4, IPV6, Family, Frontend
 
 PREFIX = "navarch"
 """What the names of clusters' tables begin with."""
@@ -19,15 +19,20 @@ SOCKET_TYPES = {"tcp": socket.SOCK_STREAM, "udp": socket.SOCK_DGRAM}
 """Without SCTP: making such a socket would load its module."""
 
 
-def of_other_clusters(channel: socket.socket, settings: rules.Settings) -> dict[Frontend, str]:
+def of_other_clusters(channel: socket.socket, family: Family, own: str) -> dict[Frontend, str]:
     """Returns the ports that other clusters have, each with the name of its table. Raises OSError."""
-    family = settings.family
     return {
         rules.frontend_of(family, key): name
         for name in nft_batch.tables(channel, family.nft)
-        if name != settings.name and name.startswith(PREFIX)
+        if name != own and name.startswith(PREFIX)
         for key in nft_batch.keys(channel, f"{family.nft} {name}", "node-ports")
     }
+
+
+def forwarded() -> set[int]:
+    """Returns the numbers of all clusters' node ports and host ports. Raises OSError."""
+    with nfnetlink.connect() as channel:
+        return {front.port for family in (IPV4, IPV6) for front in of_other_clusters(channel, family, "")}
 
 
 def describe(family: Family, front: Frontend, taken: Mapping[Frontend, str]) -> str:

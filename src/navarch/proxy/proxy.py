@@ -13,7 +13,7 @@ from typing import NamedTuple, TypeVar
 
 from navarch.api.well_known import ZONE
 from navarch.client import resources
-from navarch.client.backends import Backends, service_of
+from navarch.client.backends import Backends, gateway_of, service_of
 from navarch.client.counted import RequestCounts, counted
 from navarch.client.informer import InformerFactory
 from navarch.client.interface import Client
@@ -149,7 +149,8 @@ class Proxy:
             self._wake()
 
         config, family = self._config, family_of(pod_cidr)
-        settings = Settings(config.table, family, pod_cidr, config.bridge, sysctls.bridge_netfilter(family))
+        node_ip = next((ip for ip in config.node_ips if family_of(ip) == family), "")
+        settings = Settings(config.table, family, pod_cidr, config.bridge, sysctls.bridge_netfilter(family), node_ip)
         if not settings.bridge_netfilter:
             log.warning("no br_netfilter in this kernel: pods of one node reach each other's Services masqueraded")
         canary = Canary(settings.table, self._world, lost)
@@ -173,10 +174,12 @@ class Proxy:
             self._triggers.append(trigger)
 
     def _node_changed(self, old: Obj | None, new: Obj | None) -> None:
-        """Follows the node's zone, which decides what endpoints are near."""
+        """Follows the node's zone, which decides what endpoints are near, and the nodes behind it."""
         zone = get(self._nodes.get("", self._node.name) or {}, "metadata", "labels", ZONE, default="")
-        if zone != self._node.zone:
-            self._node = self._node._replace(zone=zone)
+        changed = {key_of(node).name for node in (old, new) if node}
+        behind = self._node.behind | changed if gateway_of(new) == self._node.name else self._node.behind - changed
+        if (zone, behind) != (self._node.zone, self._node.behind):
+            self._node = self._node._replace(zone=zone, behind=behind)
             for service in self._backends.services.list():
                 self._service_changed(key_of(service))
 

@@ -50,6 +50,8 @@ class Settings(NamedTuple):
     bridge: str
     bridge_netfilter: bool = True
     """Whether replies between pods of one bridge pass the rules (br_netfilter); without it they are masqueraded."""
+    node_ip: str = ""
+    """Pods of all nodes can answer to it, so the node keeps it as a client of theirs."""
 
     @property
     def table(self) -> str:
@@ -80,6 +82,9 @@ def base_chains(settings: Settings) -> list[Chain]:
     ]
     if not settings.bridge_netfilter:
         sources.append(f"iifname {bridge} oifname {bridge}")
+    masquerading = [f"{source} masquerade fully-random" for source in sources]
+    if settings.node_ip and not (own := ipaddress.ip_address(settings.node_ip)).is_loopback:
+        masquerading.insert(0, f"{ip} saddr {own} {ip} daddr {pods} return")
     # A late packet that is not translated back would make the other side reset a connection that is well.
     invalid = [f"ct state invalid {ip} {side} {pods} drop" for side in ("saddr", "daddr")]
     new = "ct state new goto refused-ranges"
@@ -90,7 +95,7 @@ def base_chains(settings: Settings) -> list[Chain]:
         Chain("to-endpoints", (f"dnat {ip} to {ip} daddr . {port} . meta mark map @endpoints", "drop")),
         Chain("to-node-port-endpoints", (f"dnat {ip} to {port} . meta mark map @node-port-endpoints", "drop")),
         Chain("nat-postrouting", ("ct status dnat oif != lo goto masquerading",), "nat hook postrouting priority 100"),
-        Chain("masquerading", tuple(f"{source} masquerade fully-random" for source in sources)),
+        Chain("masquerading", tuple(masquerading)),
         Chain("filter-input", (new,), "filter hook input priority 0"),
         Chain("filter-forward", (new, *invalid), "filter hook forward priority 0"),
         Chain("filter-output", (new,), "filter hook output priority 0"),

@@ -91,6 +91,8 @@ class NodeView(NamedTuple):
     ips: tuple[str, ...] = ()
     zone: str = ""
     silent: frozenset[str] = frozenset()
+    behind: frozenset[str] = frozenset()
+    """The nodes whose gateway it is. Their replies pass it anyway, so for load balancers their endpoints count as local."""
 
 
 def family_of(address_or_range: str) -> Family:
@@ -126,26 +128,29 @@ def service_ports(service: Obj, slices: Iterable[Obj], node: NodeView, family: F
             _affinity(service, name),
             service["metadata"].get("creationTimestamp") or "",
         )
-        internal = external = cluster
+        internal = external = balanced = cluster
         if spec.get("internalTrafficPolicy") == "Local":
             internal = cluster._replace(endpoints=_local(candidates, node, family))
         if spec.get("externalTrafficPolicy") == "Local":
             external = cluster._replace(external=_local(candidates, node, family))
+            balanced = cluster._replace(external=_local(candidates, node, family, node.behind))
         ports.append(internal)
         if spec.get("type") != "ClusterIP" or spec.get("externalIPs"):
-            ports += _external_ports(service, port.get("nodePort"), external, node, family)
+            ports += _external_ports(service, port.get("nodePort"), external, balanced, node, family)
     return ports
 
 
-def _external_ports(service: Obj, node_port: int | None, port: Port, node: NodeView, family: Family) -> Iterator[Port]:
-    """Repeats a port at the frontends that clients outside the cluster use."""
+def _external_ports(
+    service: Obj, node_port: int | None, port: Port, balanced: Port, node: NodeView, family: Family
+) -> Iterator[Port]:
+    """Repeats a port at the frontends that clients outside the cluster use; `balanced` at those of load balancers."""
     _, protocol, number = port.front
     if node_port:
         yield port._replace(front=Frontend("", protocol, node_port), kind=Kind.NODE_PORT)
     if ingress := get(service, "status", "loadBalancer", "ingress"):
         for address in _addresses((i.get("ip") or "" for i in ingress if i.get("ipMode") != "Proxy"), family):
             front, ranges = Frontend(address, protocol, number), _source_ranges(service, address, node)
-            yield port._replace(front=front, kind=Kind.LOAD_BALANCER, source_ranges=ranges)
+            yield balanced._replace(front=front, kind=Kind.LOAD_BALANCER, source_ranges=ranges)
     for address in _addresses(service["spec"].get("externalIPs") or (), family):
         yield port._replace(front=Frontend(address, protocol, number), kind=Kind.EXTERNAL_IP)
 
@@ -174,8 +179,10 @@ def _answering(candidates: Sequence[backends.Endpoint], node: NodeView) -> Seque
     return others if _usable(others) else candidates
 
 
-def _local(candidates: Sequence[backends.Endpoint], node: NodeView, family: Family) -> tuple[Endpoint, ...]:
-    return _endpoints(_usable([c for c in candidates if c.node == node.name]), family)
+def _local(
+    candidates: Sequence[backends.Endpoint], node: NodeView, family: Family, also: frozenset[str] = frozenset()
+) -> tuple[Endpoint, ...]:
+    return _endpoints(_usable([c for c in candidates if c.node == node.name or c.node in also]), family)
 
 
 def _usable(candidates: Sequence[backends.Endpoint], near: NodeView | None = None) -> Sequence[backends.Endpoint]:

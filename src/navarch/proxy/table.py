@@ -124,7 +124,7 @@ class Table:
         return gone, come
 
     def _check_node_ports(self, channel: socket.socket, wanted: list[Frontend]) -> None:
-        taken = port_conflicts.of_other_clusters(channel, self.settings) if wanted else {}
+        taken = port_conflicts.of_other_clusters(channel, self.settings.family, self.settings.name) if wanted else {}
         for front in set(wanted) - self._yielded:
             if message := port_conflicts.describe(self.settings.family, front, taken):
                 self.conflicts += [(owner, message) for owner in self._claims.owners(front)]

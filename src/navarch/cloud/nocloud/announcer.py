@@ -17,7 +17,7 @@ from navarch.client.resources import NODES
 from navarch.cloud.balanced import ingress_ips, is_local, wants_load_balancer
 from navarch.cloud.nocloud import election
 from navarch.cloud.nocloud.election import ANNOUNCES
-from navarch.cloud.nocloud.links import Links
+from navarch.cloud.nocloud.links import Links, remove
 from navarch.cloud.nocloud.pool import Pool
 from navarch.controlloop.event_recorder import Recorder
 from navarch.kernel.nft import NftError
@@ -54,6 +54,8 @@ class Duty(NamedTuple):
 
 
 class Announcer:
+    """With an empty pool it only takes back what it announced earlier. `stop()` leaves the addresses where they are."""
+
     def __init__(self, config: AnnouncerConfig, client: Client, informers: InformerFactory, world: World) -> None:
         self._config, self._client, self._informers, self._world = config, client, informers, world
         self._backends, self._nodes = Backends(informers), informers[NODES]
@@ -68,6 +70,9 @@ class Announcer:
         self._publishing: asyncio.Task[None] | None = None
 
     async def start(self) -> None:
+        if not self._config.pool:
+            await asyncio.to_thread(remove, self._config.table)
+            return
         self._informers.start()
         for informer in (self._nodes, self._backends.services, self._backends.slices):
             await asyncio.shield(informer.synced)
@@ -130,8 +135,9 @@ class Announcer:
         alive = [each for each in map(election.candidate, self._nodes.list()) if each and each.name not in self._silent]
         for address, services in self._by_address().items():
             slices = [self._backends.slices_of(key_of(service)) for service in services if is_local(service)]
-            local = [election.serving(each, ip_family(address)) for each in slices]
-            on_link = [each.name for each in alive if address in each.announces]
+            on_link = {each.name for each in alive if address in each.announces}
+            gateways = {each.name: each.gateway for each in alive if each.gateway and each.name not in on_link}
+            local = [election.serving(each, ip_family(address), gateways) for each in slices]
             chosen = election.holder(address, on_link or [each.name for each in alive], local)
             if chosen == self._config.node_name:
                 link = next((link for subnet, link in subnets if address in subnet), None)

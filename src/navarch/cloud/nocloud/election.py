@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import hashlib
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import NamedTuple
 
 from navarch.api import objects
@@ -20,6 +20,7 @@ MAX_RANGES = 256
 class Candidate(NamedTuple):
     name: str
     announces: Pool
+    gateway: str
 
 
 def candidate(node: Obj | None) -> Candidate | None:
@@ -32,7 +33,7 @@ def candidate(node: Obj | None) -> Candidate | None:
         return None
     except ValueError:
         announces = Pool()
-    return Candidate(node["metadata"]["name"], announces)
+    return Candidate(node["metadata"]["name"], announces, backends.gateway_of(node))
 
 
 class Serving(NamedTuple):
@@ -43,11 +44,12 @@ class Serving(NamedTuple):
     """Also those whose endpoints terminate."""
 
 
-def serving(slices: Iterable[Obj], family: str) -> Serving:
+def serving(slices: Iterable[Obj], family: str, gateways: Mapping[str, str]) -> Serving:
+    """Finds them. The endpoints of a node in `gateways` count for its gateway."""
     found = [each for piece in slices if piece.get("addressType") == family for each in backends.endpoints(piece)]
-    return Serving(
-        {e.node for e in found if e.ready}, {e.node for e in found if e.ready or (e.serving and e.terminating)}
-    )
+    ready = {gateways.get(each.node, each.node) for each in found if each.ready}
+    ending = {gateways.get(each.node, each.node) for each in found if each.serving and each.terminating}
+    return Serving(ready, ready | ending)
 
 
 def holder(address: str, names: Iterable[str], local: Sequence[Serving] = ()) -> str:

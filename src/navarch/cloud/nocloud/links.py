@@ -16,7 +16,7 @@ from collections.abc import Callable, Collection, Mapping
 from ipaddress import ip_address, ip_network
 
 from navarch.cloud.nocloud.pool import Pool
-from navarch.kernel import addresses, nft
+from navarch.kernel import addresses, nfnetlink, nft, nft_batch
 from navarch.kernel.addresses import Address
 from navarch.kernel.canary import Canary
 from navarch.machinery.clock import World
@@ -86,7 +86,10 @@ def remove(table: str) -> None:
         if each.metric == _mark(table):
             with contextlib.suppress(OSError):  # it has just ended by itself
                 addresses.delete(each)
-    nft.apply(_deletion(_table(table)))
+    family, name = _table(table).split()
+    with nfnetlink.connect() as channel:
+        if name in nft_batch.tables(channel, family):  # every node without a pool comes here as it starts
+            nft.apply(_deletion(_table(table)))
 
 
 def _table(table: str) -> str:
