@@ -6,6 +6,7 @@ Apart from that, a local node is like a machine that has joined: it has its own 
 from __future__ import annotations
 
 import ipaddress
+import os
 from contextlib import suppress
 from pathlib import Path
 
@@ -40,7 +41,7 @@ def connect(config: ClusterConfig, number: int) -> None:
             commands.append(
                 f"link add {bridge} address {hardware_address(config.layout)} up type bridge mcast_snooping 0"
             )
-        if not namespace(layout).is_mount():
+        if not os.path.ismount(namespace(layout)):  # Path.is_mount of Python 3.11 knows only folders
             namespace(layout).unlink(missing_ok=True)  # left by a container that was started again
             iproute.run("netns", "add", layout.label)
         if cable(layout) not in links:
