@@ -14,6 +14,6 @@ def test_a_pod_of_the_next_release_keeps_its_fields_in_this_one() -> None:
     updated, created = copy.deepcopy(old), copy.deepcopy(old)
     assert POD.disable
     for new, before in ((updated, old), (created, None)):
-        POD.default(new)
+        POD.defaults(new)
         POD.disable(new, before, features.NONE)
     assert [each["spec"]["volumes"][0]["projected"]["sources"] for each in (updated, created)] == [[source], [{}]]
