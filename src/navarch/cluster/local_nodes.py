@@ -47,7 +47,10 @@ def connect(config: ClusterConfig, number: int) -> None:
         if cable(layout) not in links:
             peer = f"name eth0 mtu {mtu} address {hardware_address(layout)} netns {layout.label}"
             commands.append(f"link add {cable(layout)} mtu {mtu} type veth peer {peer}")
-        iproute.batch([*commands, f"link set {cable(layout)} master {bridge} up", *_addresses(config, 1, bridge)])
+        commands.append(f"link set {cable(layout)} master {bridge} up")
+        # A node port of the machine may lead back to the node that asks.
+        commands.append(f"link set {cable(layout)} type bridge_slave hairpin on")
+        iproute.batch([*commands, *_addresses(config, 1, bridge)])
     inside = [
         "link set lo up",
         "link set eth0 up",

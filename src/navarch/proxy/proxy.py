@@ -207,7 +207,7 @@ class Proxy:
         started, triggers = time.monotonic(), list(self._triggers)
         self._triggers.clear()
         observed, self._dirty = [self._observe(owner) for owner in self._dirty], set()
-        await self._in_thread(self._claim, observed, self._node)
+        await self._in_thread(self._claim_all, observed, self._node)
         for table in self._tables:
             if stale := await self._in_thread(table.sync, self._ranges(table.settings.family)):
                 self._stale.setdefault(table, set()).update(stale)
@@ -228,18 +228,24 @@ class Proxy:
         slices = self._backends.slices_of(owner.key) if owner.kind == "Service" else ()
         return Observed(owner, self._owners[owner.kind].get(*owner.key), slices)
 
-    def _claim(self, observed: list[Observed], node: NodeView) -> None:
+    def _claim_all(self, observed: list[Observed], node: NodeView) -> None:
         for owner, obj, slices in observed:
-            if owner.kind == "Pod":
-                self._has_host_ports = True
-                for table in self._tables:
-                    table.claim(owner, host_ports(obj, table.settings.family) if obj else ())
-                continue
+            try:
+                self._claim(owner, obj, slices, node)
+            except Exception:
+                log.exception("the ports of the %s %s stay as they were", *owner)
+
+    def _claim(self, owner: Owner, obj: Obj | None, slices: Sequence[Obj], node: NodeView) -> None:
+        if owner.kind == "Pod":
+            self._has_host_ports = True
             for table in self._tables:
-                table.claim(owner, service_ports(obj, slices, node, table.settings.family) if obj else ())
-            self._checks.pop(owner.key, None)
-            if obj and (check := health_check(obj, slices, node.name)):
-                self._checks[owner.key] = check
+                table.claim(owner, host_ports(obj, table.settings.family) if obj else ())
+            return
+        for table in self._tables:
+            table.claim(owner, service_ports(obj, slices, node, table.settings.family) if obj else ())
+        self._checks.pop(owner.key, None)
+        if obj and (check := health_check(obj, slices, node.name)):
+            self._checks[owner.key] = check
 
     def _ranges(self, family: Family) -> list[str]:
         further = (cidr for obj in self._service_cidrs.list() for cidr in obj["spec"].get("cidrs") or ())
