@@ -22,7 +22,7 @@ SECTIONS = {
         "kubectl": "Run kubectl against a cluster.",
         "kubeconfig": "Print an admin kubeconfig.",
         "image": "Load images into a cluster.",
-        "why": "Say why a pod is where it is, or nowhere.",
+        "why": "Say why a pod is where it is, or what stops a connection.",
     },
     "More machines": {
         "token": "Print the line with which another machine joins.",

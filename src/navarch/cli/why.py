@@ -5,57 +5,121 @@ from __future__ import annotations
 import urllib.error
 from collections.abc import Sequence
 from pathlib import Path
+from typing import TYPE_CHECKING, Any
 
 import click
 import orjson
 
 from navarch.cli.common import access, cluster_options, output_option, printable
 
+if TYPE_CHECKING:
+    from navarch.machinery.types import Obj
+    from navarch.why.engine import Fetch
+    from navarch.why.trace import Target
 
-def _pod_name(ctx: click.Context, param: click.Parameter, words: Sequence[str]) -> str:
-    """Reads a pod's name as kubectl takes it: `pod NAME`, `pods NAME` or `pod/NAME`."""
-    if ctx.resilient_parsing:  # the shell asks how it goes on
-        return "/".join(words)
+POD = ("pod", "pods", "po")
+
+
+def _question(words: Sequence[str], protocol: str) -> tuple[str, Target | None]:
+    """Reads a pod's name as kubectl takes it (`pod NAME`, `pod/NAME`), and the target where a connection is meant."""
+    target = None
+    if len(words) == 3 and words[0] == "connection":
+        from navarch.why.trace import parse_target
+
+        try:
+            target = parse_target(words[2], protocol)
+        except ValueError as error:
+            raise click.UsageError(str(error)) from None
+        words = [words[1]] if "/" in words[1] else ["pod", words[1]]
     kind, _, name = "/".join(words).partition("/")
-    if kind.lower() not in ("pod", "pods", "po") or not name or "/" in name:
-        raise click.UsageError("what it explains is a pod: navarch why pod NAME (kubectl get pods shows the names)")
-    return name
+    if kind.lower() not in POD or not name or "/" in name:
+        raise click.UsageError("ask navarch why pod NAME, or navarch why connection POD SERVICE:PORT")
+    return name, target
 
 
 def _kinds(ctx: click.Context, param: click.Parameter, incomplete: str) -> list[str]:
-    return [] if ctx.params.get("pod") or not "pod".startswith(incomplete) else ["pod"]
+    return [] if ctx.params.get("words") else [kind for kind in ("pod", "connection") if kind.startswith(incomplete)]
+
+
+def _reader(kubeconfig: Obj) -> Fetch:
+    """Returns how to read the API as the kubeconfig's user."""
+    from navarch.cluster.adminapi import AdminApi, message_of
+    from navarch.why.engine import Unknown
+
+    try:
+        api = AdminApi(kubeconfig)
+    except ValueError as error:
+        raise click.ClickException(f"context {kubeconfig['current-context']}: {error}") from None
+
+    def fetch(path: str) -> Any:
+        try:
+            return api.get(path)
+        except urllib.error.HTTPError as error:
+            if error.code == 404:
+                return None
+            raise Unknown(message_of(error)) from None
+        except urllib.error.URLError as error:
+            raise Unknown(f"the API server does not answer ({error.reason}); try: navarch status") from None
+        except OSError as error:
+            raise Unknown(f"no answer to {path}: {error}") from None
+
+    return fetch
 
 
 @click.command("why")
 @cluster_options
 @click.option("-n", "--namespace", default="", help="The pod's namespace. [default: that of the context]")
+@click.option(
+    "--protocol",
+    type=click.Choice(["TCP", "UDP", "SCTP"], case_sensitive=False),
+    default="TCP",
+    show_default=True,
+    help="The connection's protocol.",
+)
 @output_option
-@click.argument("pod", metavar="pod NAME", nargs=-1, callback=_pod_name, shell_complete=_kinds)
-def command(name: str, state_root: Path, run_root: Path, namespace: str, output: str, pod: str) -> None:
-    """Say why a pod is where it is, or why it is nowhere: node by node, and what its controllers last decided.
+@click.argument("words", metavar="pod NAME | connection POD TARGET:PORT", nargs=-1, shell_complete=_kinds)
+def command(
+    name: str, state_root: Path, run_root: Path, namespace: str, protocol: str, output: str, words: Sequence[str]
+) -> None:
+    """Say why a pod is where it is, or nowhere; or what is the first thing that stops a connection from it.
 
     \b
-    navarch why pod web-5c9fb7d4c9-x2x7p
     navarch why pod web-0 -n shop
+    navarch why connection web-0 db:5432
+    navarch why connection web-0 pod/db-0:5432
+    navarch why connection web-0 192.0.2.7:514 --protocol udp
 
-    It asks the cluster of your current context, in that context's namespace, as kubectl does.
+    It asks the cluster of your current context, in that context's namespace and with your rights, as kubectl does.
+    The exit status is 1 where something stops the connection.
     """
-    from navarch.cluster import why
-    from navarch.cluster.adminapi import AdminApi, message_of
+    from urllib.parse import quote
 
+    from navarch.client.resources import PODS
+    from navarch.why import engine, pod
+
+    pod_name, target = _question(words, protocol)
     kubeconfig = access(name, state_root, run_root)
     namespace = namespace or kubeconfig["contexts"][0]["context"].get("namespace", "default")
+    fetch = _reader(kubeconfig)
     try:
-        answer = AdminApi(kubeconfig).get(why.path(namespace, pod))
-    except urllib.error.HTTPError as error:
-        where = f" in namespace {namespace}; all there are: kubectl get pods -A" if error.code == 404 else ""
-        raise click.ClickException(printable(message_of(error)) + where) from None
-    except urllib.error.URLError as error:
-        raise click.ClickException(f"the API server does not answer ({error.reason}); try: navarch status") from None
-    except ValueError as error:
-        raise click.ClickException(f"context {kubeconfig['current-context']}: {error}") from None
+        found = fetch((PODS.path if target else pod.path)(quote(namespace, safe=""), quote(pod_name, safe="")))
+    except engine.Unknown as error:
+        raise click.ClickException(printable(str(error))) from None
+    if found is None:
+        where = f"in namespace {namespace}; all there are: kubectl get pods -A"
+        raise click.ClickException(f'pods "{pod_name}" not found {where}')
+    title = f"Pod {namespace}/{pod_name}"
+    if target:
+        from navarch.why import connection
+
+        findings = connection.explain(found, target, fetch)
+        title, found = f"{title} to {words[2]}", {"source": f"{namespace}/{pod_name}", "target": target._asdict()}
+    else:
+        findings = pod.explain(found, fetch)
     if output == "json":
+        answer = {**found, "findings": [finding._asdict() for finding in findings]}
         click.echo(orjson.dumps(answer, option=orjson.OPT_INDENT_2))
-        return
-    for line in why.told(answer):
-        click.echo(printable(line))
+    else:
+        click.echo("\n".join(map(printable, (title, *engine.lines(findings)))))
+    if target and findings[-1].result == "failed":
+        raise SystemExit(1)

@@ -21,7 +21,8 @@ from navarch.apiserver.request import Handler, Request, Response, User
 from navarch.apiserver.server import ApiServer
 from navarch.client.http import HttpClient
 from navarch.client.interface import Client
-from navarch.cluster import pki, why, workqueue_metrics
+from navarch.cluster import pki, workqueue_metrics
+from navarch.why import pod_endpoint
 from navarch.cluster.component_server import Component, ComponentServer, Serving
 from navarch.host.files import write_atomically
 from navarch.http.server import Limits, Server, serve
@@ -171,7 +172,7 @@ class ControlPlane:
     ) -> None:
         """`config` has the cluster's `pod_cidrs`; `signing` is the certificate and the key that sign others; `more` are
         controllers besides upstream's."""
-        why.serve(self._server, self)
+        pod_endpoint.serve(self._server, self)
         async with (
             asyncio.TaskGroup() as group
         ):  # what holds up the one (a list that cannot be read) is not the other's

@@ -15,7 +15,7 @@ from navarch.http.messages import Request, Response
 from navarch.http.server import Server, serve
 from navarch.http.streaming import pour
 from navarch.http.tls import TlsConfig
-from navarch.kubelet import host_logs, logs, node_metrics
+from navarch.kubelet import host_logs, logs, node_metrics, sockets
 from navarch.kubelet.auth import Access
 from navarch.kubelet.cri import Cri, CriError
 from navarch.kubelet.logs import LogOptions
@@ -93,6 +93,7 @@ class KubeletServer:
             "exec": self._exec,
             "attach": self._attach,
             "portForward": self._port_forward,
+            "sockets": self._sockets,
             "run": self._run,
             "logs": self._host_logs,
         }
@@ -249,12 +250,25 @@ class KubeletServer:
             raise Refused(404, "404 page not found\n")
         if "upgrade" not in request.headers:
             raise Refused(400, "Upgrade request required")
-        pod = self._pod(parts[1], parts[2])
-        sandbox = self._node.runtime(pod["metadata"]["uid"]).sandbox
+        sandbox, network = await self._network(parts[1], parts[2])
+        return port_forward.serve(request, f"{sandbox}, uid ", network)
+
+    async def _network(self, namespace: str, name: str) -> tuple[str, str]:
+        """Returns the id of a pod's sandbox, and the path of its network namespace."""
+        sandbox = self._node.runtime(self._pod(namespace, name)["metadata"]["uid"]).sandbox
         if sandbox is None:
-            raise Refused(500, f"sandbox of pod {parts[2]} is not running")
-        network = await self._cri.sandbox_network(sandbox.id) or "/proc/self/ns/net"
-        return port_forward.serve(request, f"{sandbox.id}, uid ", network)
+            raise Refused(500, f"sandbox of pod {name} is not running")
+        return sandbox.id, await self._cri.sandbox_network(sandbox.id) or "/proc/self/ns/net"
+
+    async def _sockets(self, request: Request, parts: list[str]) -> Response:
+        """GET /sockets/NAMESPACE/POD: where the pod listens. It is Navarch's own, for `navarch why connection`."""
+        if len(parts) != 3:
+            raise Refused(404, "404 page not found\n")
+        _, network = await self._network(parts[1], parts[2])
+        try:
+            return Response(200, orjson.dumps(await asyncio.to_thread(sockets.listening, network)))
+        except OSError as error:
+            raise Refused(500, f"the network of pod {parts[2]} cannot be entered: {error.strerror}") from None
 
     async def _join(
         self, request: Request, url: str, options: Mapping[str, bool], unread: UnreadInput | None = None

@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 from tests.support.objects import pod
 
-from navarch.cluster.why import told
+from navarch.why.pod import explain
 
 REFUSED = {"type": "PodScheduled", "status": "False", "message": "0/2 nodes are available: 2 node(s) were too hot."}
 HERE: dict[str, Any] = {"scheduler": "cool-scheduler", "decision": None, "gates": [], "nodes": [], "change": ""}
@@ -17,7 +17,8 @@ HERE: dict[str, Any] = {"scheduler": "cool-scheduler", "decision": None, "gates"
 def test_what_a_scheduler_elsewhere_has_said_is_told(scheduling: Any) -> None:
     waiting = pod("web")
     waiting["metadata"]["namespace"] = "default"
-    answer = {"pod": waiting, "scheduling": scheduling, "claims": [], "owners": []}
-    assert any("tried" in line for line in told(answer))
+    answer = {"pod": waiting, "scheduling": scheduling, "owners": []}
+    assert any("tried" in line for line in explain(answer, {}.get)[0].details)
     waiting["status"] = {"conditions": [REFUSED]}
-    assert told(answer)[1:3] == ["is on no node", REFUSED["message"]]
+    (found,) = explain(answer, {}.get)
+    assert (found.result, found.reason, found.details[0]) == ("failed", "is on no node", REFUSED["message"])

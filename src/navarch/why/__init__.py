@@ -1,0 +1,1 @@
+"""`navarch why`: checks in order, each with a reason and a remedy. They ask the deciding functions of the parts."""

@@ -1,0 +1,100 @@
+"""Runs checks in order, and gets for them what they want to know of the API.
+
+A check is a pure function of `Facts`. Where it wants one that is not there yet, that is fetched and the check runs again.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from typing import Any, Literal, NamedTuple, TypeVar
+from urllib.parse import quote, urlencode
+
+from navarch.client.interface import Resource
+from navarch.machinery.types import Obj
+
+T = TypeVar("T")
+
+
+class Finding(NamedTuple):
+    result: Literal["ok", "failed", "unknown"]
+    reason: str
+    remedy: str = ""
+    details: Sequence[str] = ()
+    check: str = ""
+    """Filled in by `run`."""
+
+
+class Unknown(Exception):
+    """Something cannot be found out, most often because the user may not see it. The message says why."""
+
+
+class _Missing(Exception):
+    """A fact has not been fetched yet. The argument is its path."""
+
+
+Fetch = Callable[[str], Any]
+"""Reads a path of the API as the asking user. Returns None where nothing is there, and raises Unknown where it is refused."""
+
+
+class Facts:
+    """What the API has answered, by path. Reading raises Unknown for what it has refused."""
+
+    def __init__(self) -> None:
+        self.answers: dict[str, Any] = {}
+
+    def at(self, path: str) -> Any:
+        if path not in self.answers:
+            raise _Missing(path)
+        if isinstance(answer := self.answers[path], Unknown):
+            raise answer
+        return answer
+
+    def get(self, resource: Resource, name: str, namespace: str = "") -> Obj | None:
+        return self.at(resource.path(quote(namespace, safe=""), quote(name, safe=""))) if name else None
+
+    def list(self, resource: Resource, namespace: str = "", **query: str) -> Sequence[Obj]:
+        found = self.at(f"{resource.path(quote(namespace, safe=''))}?{urlencode(query)}")
+        return found["items"] if found else ()
+
+
+def run(
+    checks: Mapping[str, Callable[[T], Iterable[Finding]]], subject: T, facts: Facts, fetch: Fetch
+) -> Iterator[Finding]:
+    """Yields what the checks find about a subject that reads `facts`. A check that does not apply finds nothing."""
+    for name, check in checks.items():
+        while True:
+            found: list[Finding] = []
+            try:
+                found.extend(check(subject))
+            except _Missing as missing:
+                facts.answers[missing.args[0]] = _answer(fetch, missing.args[0])
+                continue
+            except Unknown as unknown:
+                found.append(Finding("unknown", str(unknown)))
+            yield from (finding._replace(check=name) for finding in found)
+            break
+
+
+def _answer(fetch: Fetch, path: str) -> Any:
+    try:
+        return fetch(path)
+    except Unknown as unknown:
+        return unknown
+
+
+def until_failure(findings: Iterable[Finding]) -> Iterator[Finding]:
+    """Ends with the first failure, so that each check may rely on those before it."""
+    for finding in findings:
+        yield finding
+        if finding.result == "failed":
+            return
+
+
+def lines(findings: Sequence[Finding]) -> Iterator[str]:
+    """Puts findings into words for a person."""
+    width = max((len(finding.check) for finding in findings), default=0)
+    for finding in findings:
+        result = finding.result.upper() if finding.result == "failed" else finding.result
+        yield f"{result:<7}  {finding.check:<{width}}  {finding.reason}"
+        for more in (*finding.details, *([f"remedy: {finding.remedy}"] if finding.remedy else ())):
+            yield " " * (width + 11) + more

@@ -1,0 +1,184 @@
+"""The way of a connection from a pod: the address that it dials, the Service behind that, and where it ends."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from contextlib import suppress
+from functools import cached_property
+from typing import Literal, NamedTuple
+
+from navarch.api.objects import is_terminal, labels_of
+from navarch.api.well_known import ZONE
+from navarch.client import backends
+from navarch.client.resources import EVENTS, NODES, PODS, SERVICES
+from navarch.dns import wire
+from navarch.machinery.trees import get
+from navarch.machinery.types import Obj, key_of
+from navarch.proxy import services
+from navarch.why import names
+from navarch.why.engine import Facts, Unknown
+
+MAX_DESTINATIONS = 20
+"""Endpoints that are looked at: each costs two requests."""
+
+
+class Target(NamedTuple):
+    kind: Literal["name", "pod", "address"]
+    host: str
+    """For a pod: NAME or NAMESPACE/NAME."""
+    port: int
+    protocol: str
+
+
+class Destination(NamedTuple):
+    address: str
+    port: int
+    pod: Obj | None = None
+
+    def __str__(self) -> str:
+        return f"pod {key_of(self.pod)}" if self.pod else self.address
+
+
+def parse_target(text: str, protocol: str) -> Target:
+    """Reads NAME:PORT, service/NAME:PORT, pod/[NAMESPACE/]NAME:PORT or ADDRESS:PORT. Raises ValueError."""
+    host, _, port = text.lower().rpartition(":")
+    if not (text.isascii() and port.isdecimal() and 0 < int(port) < 65536):
+        raise ValueError(f"{text} does not end in the number of a port, as web:80 does")
+    if address := wire.canonical_address(host.strip("[]")):
+        return Target("address", address, int(port), protocol)
+    match host.split("/"):
+        case ["pod" | "pods" | "po", *where] if len(where) in (1, 2) and all(where):
+            return Target("pod", "/".join(where), int(port), protocol)
+        case ["service" | "services" | "svc", name] | [name] if wire.is_name(name.removesuffix(".")):
+            return Target("name", name, int(port), protocol)
+        case _:
+            raise ValueError(f"{text} is none of SERVICE:PORT, pod/NAME:PORT and ADDRESS:PORT")
+
+
+def pod_ips(pod: Obj) -> list[str]:
+    return [] if is_terminal(pod) else [each["ip"] for each in get(pod, "status", "podIPs", default=[])]
+
+
+def same_family(one: str, other: str) -> bool:
+    return (":" in one) == (":" in other)
+
+
+class Trace:
+    """What the checks of a connection share. All of it follows from the facts, and raises Unknown where they are hidden."""
+
+    def __init__(self, facts: Facts, source: Obj, target: Target) -> None:
+        self.facts, self.source, self.target = facts, source, target
+        self.namespace: str = source["metadata"]["namespace"]
+        self.node: str = source["spec"].get("nodeName", "")
+
+    @cached_property
+    def lookup(self) -> names.Lookup:
+        return names.look_up(self.facts, self.source, self.target.host)
+
+    @cached_property
+    def target_pod(self) -> Obj | None:
+        namespace, _, name = self.target.host.rpartition("/")
+        return self.facts.get(PODS, name, namespace or self.namespace)
+
+    @cached_property
+    def addresses(self) -> Sequence[str]:
+        """What the source dials: the target's addresses of the first family that both have."""
+        if self.target.kind == "address":
+            found = [self.target.host]
+        elif self.target.kind == "pod":
+            found = pod_ips(self.target_pod) if self.target_pod else []
+        elif self.lookup.forwarded:
+            raise Unknown(f"the address of {self.lookup.name} is not known")
+        else:
+            found = self.lookup.addresses
+        by_family = ([each for each in found if same_family(each, own)] for own in pod_ips(self.source))
+        return next(filter(None, by_family), found)
+
+    def source_for(self, address: str) -> str:
+        """Returns the source's address in the family of another; empty where it has none."""
+        return next((own for own in pod_ips(self.source) if same_family(own, address)), "")
+
+    @cached_property
+    def service(self) -> Obj | None:
+        """The Service that the target stands for."""
+        if self.target.kind == "name" and self.lookup.service and not self.lookup.forwarded:
+            return self.lookup.service
+        if self.target.kind == "pod" or self._pod_at(self.addresses[0], self.namespace):
+            return None
+        for namespace in (self.namespace, ""):  # the user may have a right to the first alone
+            for service in self.facts.list(SERVICES, namespace):
+                if self.addresses[0] in (service["spec"].get("clusterIPs") or ()) or self.port_of(service):
+                    return service
+        return None
+
+    @cached_property
+    def slices(self) -> Sequence[Obj]:
+        return names.slices_of(self.facts, *key_of(self.service)) if self.service else ()
+
+    @cached_property
+    def proxied(self) -> bool:
+        """Whether the proxy chooses the destination, as it does for all Services that are not headless."""
+        return self.service is not None and self.service["spec"].get("clusterIP") != "None"
+
+    def port_of(self, service: Obj, slices: Sequence[Obj] = ()) -> services.Port | None:
+        """Returns what the proxy of the source's node makes of the connection, where it is one to this Service."""
+        address, wanted = self.addresses[0], (self.target.protocol.lower(), self.target.port)
+        for port in services.service_ports(service, slices, self._view, services.family_of(address)):
+            front = port.front
+            if front[1:] == wanted and (front.address == address if front.address else self._is_node(address)):
+                return port
+        return None
+
+    def _is_node(self, address: str) -> bool:
+        listed = (each for node in self.facts.list(NODES) for each in get(node, "status", "addresses", default=[]))
+        return any(each["address"] == address for each in listed)
+
+    @cached_property
+    def _view(self) -> services.NodeView:
+        with suppress(Unknown):  # then all endpoints are looked at, near or not
+            if node := self.facts.get(NODES, self.node):
+                return services.NodeView(self.node, zone=labels_of(node).get(ZONE, ""), silent=self.silent_nodes)
+        return services.NodeView(self.node)
+
+    @cached_property
+    def silent_nodes(self) -> frozenset[str]:
+        """The nodes that do not answer the source's node, by its events since it last started."""
+        selector = f"involvedObject.kind=Node,involvedObject.name={self.node}"
+        events = self.facts.list(EVENTS, "default", fieldSelector=selector)
+        silent: set[str] = set()
+        for event in sorted(events, key=lambda event: int(event["metadata"]["resourceVersion"])):
+            match event.get("reason"), event.get("message", "").split():
+                case "PeerSilent", ["Node", name, *_]:
+                    silent.add(name)
+                case "PeerAnswers", ["Node", name, *_]:
+                    silent.discard(name)
+                case "Starting", _:
+                    silent.clear()
+                case _:
+                    pass
+        return frozenset(silent)
+
+    @cached_property
+    def endpoints(self) -> Sequence[tuple[str, int]]:
+        """The addresses and ports where the connection may end."""
+        if self.service and self.proxied:
+            port = self.port_of(self.service, self.slices)
+            return port.endpoints if port else ()
+        return [(address, self.target.port) for address in self.addresses]
+
+    @cached_property
+    def destinations(self) -> Sequence[Destination]:
+        """The first of the endpoints, with their pods."""
+        return [Destination(ip, port, self._owner(ip)) for ip, port in self.endpoints[:MAX_DESTINATIONS]]
+
+    def _owner(self, address: str) -> Obj | None:
+        if self.target.kind == "pod":
+            return self.target_pod
+        for endpoint in (endpoint for piece in self.slices for endpoint in backends.endpoints(piece)):
+            if endpoint.address == address and (target := endpoint.target) and target.get("kind") == "Pod":
+                return self.facts.get(PODS, target.get("name", ""), target.get("namespace", ""))
+        return self._pod_at(address, self.namespace) or self._pod_at(address, "")
+
+    def _pod_at(self, address: str, namespace: str) -> Obj | None:
+        pods = self.facts.list(PODS, namespace)
+        return next((pod for pod in pods if address in pod_ips(pod) and not pod["spec"].get("hostNetwork")), None)
