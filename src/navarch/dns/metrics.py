@@ -33,14 +33,15 @@ CODES = {
 }
 SECONDS = [0.00025 * 2**i for i in range(16)]
 SIZES = [0, 100, 200, 300, 400, 511, 1023, 2047, 4095, 8291, 16e3, 32e3, 48e3, 64e3]
-SERVER, VIEW = "dns://:53", ""
+SERVER, VIEW, DROPPED = "dns://:53", "", "dropped"
+TALLY_LIMIT = 256
 
 
 class Labels(NamedTuple):
     """What an answer is counted as."""
 
-    zone: str | None
-    """Of the server block; None where none took the question."""
+    zone: str
+    """Of the server block, with its last dot; DROPPED where none took the question."""
     type: int
     code: int
     cached: str = ""
@@ -52,7 +53,9 @@ class Measures:
     """Counts questions and answers, and what the servers upstream did. `cached` counts the cache's entries of a type."""
 
     def __init__(self, cached: Callable[[str], int]) -> None:
-        self.metrics = metrics = Metrics()
+        self._tally: dict[tuple[str, bool, Labels, int, int], int] = {}
+        """Answers that are not in the metrics yet: to put each there would cost more than to answer."""
+        self._metrics = metrics = Metrics()
         add_process(metrics)
 
         def counter(name: str, help: str, *labels: str) -> Counter:
@@ -86,21 +89,32 @@ class Measures:
 
     def answered(self, proto: str, client: str, labels: Labels, asked: int, said: int, seconds: float) -> None:
         """Counts a question of `asked` bytes, and its answer of `said` bytes."""
-        zone = "dropped" if labels.zone is None else f"{labels.zone}."
-        block, transport = (SERVER, zone, VIEW), (SERVER, zone, VIEW, proto)
-        self._requests.add((SERVER, zone, VIEW, proto, "2" if ":" in client else "1", TYPES.get(labels.type, "other")))
-        self._responses.add((SERVER, zone, VIEW, CODES.get(labels.code, "other"), ""))
-        self._seconds.observe(seconds, block)
-        self._asked.observe(asked, transport)
-        self._said.observe(said, transport)
-        if labels.dnssec:
-            self._dnssec.add(block)
-        if labels.cached:
-            self._wanted.add(block)
-            if labels.cached == "miss":
-                self._misses.add(block)
-            else:
-                self._hits.add((*block, labels.cached))
+        self._seconds.observe(seconds, (SERVER, labels.zone, VIEW))
+        key = proto, ":" in client, labels, asked, said
+        self._tally[key] = self._tally.get(key, 0) + 1
+        if len(self._tally) > TALLY_LIMIT:
+            self._settle()
+
+    def _settle(self) -> None:
+        for (proto, ipv6, labels, asked, said), count in self._tally.items():
+            block = SERVER, labels.zone, VIEW
+            self._requests.add((*block, proto, "2" if ipv6 else "1", TYPES.get(labels.type, "other")), count)
+            self._responses.add((*block, CODES.get(labels.code, "other"), ""), count)
+            self._asked.observe(asked, (*block, proto), count)
+            self._said.observe(said, (*block, proto), count)
+            if labels.dnssec:
+                self._dnssec.add(block, count)
+            if labels.cached:
+                self._wanted.add(block, count)
+                if labels.cached == "miss":
+                    self._misses.add(block, count)
+                else:
+                    self._hits.add((*block, labels.cached), count)
+        self._tally.clear()
+
+    def text(self) -> str:
+        self._settle()
+        return self._metrics.text()
 
     def forwarded(self, server: tuple[str, int], code: int, seconds: float) -> None:
         host = f"[{server[0]}]" if ":" in server[0] else server[0]

@@ -23,17 +23,21 @@ class WatchedObjects:
         self._namespaces = informers[NAMESPACES]
         self._services.add_index(INDEX, _cluster_ips)
         self._slices.add_index(INDEX, addresses_of)
+        self._handler: Callable[[], None] = lambda: None
         self.informers = [self._services, self._slices, self._namespaces]
 
     def watch_pods(self) -> None:
         """Makes `has_pod` work. Few clusters need it, and pods are many."""
         if (pods := self._factory[PODS]) not in self.informers:
             pods.add_index(INDEX, _pod_ips)
+            pods.add_handler(lambda old, new: self._handler())
             self.informers.append(pods)
 
     def on_change(self, handler: Callable[[], None]) -> None:
-        """Calls `handler` whenever the name of a Service may lead elsewhere."""
-        self._backends.on_change(lambda key: handler())
+        """Calls `handler` whenever a name may lead elsewhere."""
+        self._handler = handler
+        for informer in self.informers:
+            informer.add_handler(lambda old, new: handler())
 
     @property
     def revision(self) -> int:

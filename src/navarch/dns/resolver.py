@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import itertools
+import math
 from collections.abc import Iterator
 from typing import NamedTuple
 
@@ -10,16 +11,16 @@ from navarch.dns import answers, cache, wire
 from navarch.dns.answers import Forwarded
 from navarch.dns.cache import Query
 from navarch.dns.corefile import Corefile, zone_of
-from navarch.dns.metrics import Labels
+from navarch.dns.metrics import DROPPED, Labels
 from navarch.dns.records import Objects
 from navarch.dns.upstream import Upstream
 from navarch.dns.wire import Question, Reply
 from navarch.machinery.clock import World
 
-MEMO_LIMIT = 2048
-"""Answers over UDP that are kept packed."""
+MEMO_BYTES, ENTRY_BYTES = 6 << 20, 600
+"""Answers over UDP are kept packed until an object changes: the room for all, and what one takes besides its messages."""
 MEMO_SECONDS = 1.0
-"""For how long: times to live count down, and other addresses get their turn."""
+"""For how long those are kept whose time to live counts down, or that have more addresses than ROTATIONS."""
 ROTATIONS = 4
 """In how many orders an answer's addresses are packed."""
 
@@ -28,7 +29,8 @@ class Answer(NamedTuple):
     labels: Labels
     bodies: Iterator[bytes]
     """The message without its id; the next one for each client."""
-    expires: float = 0.0
+    size: int = 0
+    expires: float = math.inf
 
 
 class Pending(NamedTuple):
@@ -47,9 +49,12 @@ class Resolver:
         self.upstream = upstream
         self._corefile, self._objects, self._world = corefile, objects, world
         self._memo: dict[bytes, Answer] = {}
+        self._memo_bytes = 0
 
-    def objects_changed(self) -> None:
+    def forget(self) -> None:
+        """Drops the packed answers."""
         self._memo.clear()
+        self._memo_bytes = 0
 
     def answer(self, message: bytes, tcp: bool, now: float) -> Answer | Pending | None:
         """Returns the answer, or what `forward` needs to get it. None: the message gets no answer."""
@@ -59,8 +64,9 @@ class Resolver:
         if found is None or found.expires <= now:
             found = self._resolve(message, tcp, now)
             if isinstance(found, Answer):
-                if len(self._memo) >= MEMO_LIMIT:
-                    self._memo.clear()
+                if self._memo_bytes > MEMO_BYTES:
+                    self.forget()
+                self._memo_bytes += ENTRY_BYTES + len(message) + found.size
                 self._memo[message[2:]] = found
         return found
 
@@ -76,7 +82,7 @@ class Resolver:
             question = wire.parse_question(message)
         except wire.FormatError as error:
             body = wire.pack_error(0, error.code)[2:]
-            return None if error.id is None else Answer(Labels(None, 0, error.code), itertools.repeat(body))
+            return None if error.id is None else Answer(Labels(DROPPED, 0, error.code), itertools.repeat(body))
         if question.edns:
             return self._pack(question, Reply(wire.BADVERS, flags=0), tcp)
         found = answers.resolve(self._corefile, self._objects, question.name, question.type)
@@ -93,5 +99,8 @@ class Resolver:
         if len(reply.answers) > 1 and zone is not None and self._corefile.blocks[zone].loadbalance:
             replies = answers.rotations(reply, self._world.random().getrandbits(16), 1 if tcp else ROTATIONS)
         bodies = [wire.pack_answer(question, each, wire.MAX_TCP if tcp else question.size)[2:] for each in replies]
-        labels = Labels(zone, question.type, reply.code, cached, bool(question.dnssec & wire.DO))
-        return Answer(labels, itertools.cycle(bodies), self._world.monotonic() + MEMO_SECONDS)
+        labels = Labels(
+            DROPPED if zone is None else f"{zone}.", question.type, reply.code, cached, bool(question.dnssec & wire.DO)
+        )
+        expires = self._world.monotonic() + MEMO_SECONDS if cached or len(reply.answers) > ROTATIONS else math.inf
+        return Answer(labels, itertools.cycle(bodies), sum(map(len, bodies)), expires)

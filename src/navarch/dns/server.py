@@ -64,6 +64,7 @@ class DnsServer:
         self._measures = Measures(lambda kind: self._resolver.upstream.cache.count(kind))
         self._text = corefile.default_text(config.domain)
         self._resolver = self._resolver_for(corefile.parse(self._text))
+        self._objects.on_change(lambda: self._resolver.forget())
         self._listeners = Listeners(config.clients, lambda: self._resolver, self._measures, world)
         self._metrics: Server | None = None
 
@@ -79,7 +80,6 @@ class DnsServer:
         if listed and not self._config_maps:
             self._reload(None)
         await asyncio.wait([informer.synced for informer in self._objects.informers])
-        self._objects.on_change(lambda: self._resolver.objects_changed())
         self.port = await self._listeners.listen(config.addresses, config.port)
         if config.metrics_port:
             self._metrics = await serve(self._told, list(config.addresses), config.metrics_port, limits=METRICS_LIMITS)
@@ -95,7 +95,7 @@ class DnsServer:
     def _told(self, request: Request) -> Response:
         if request.path != "/metrics":
             return Response(404, b"404 page not found\n", "text/plain; charset=utf-8")
-        return Response(body=self._measures.metrics.text().encode(), content_type=CONTENT_TYPE)
+        return Response(body=self._measures.text().encode(), content_type=CONTENT_TYPE)
 
     def _reload(self, config_map: Obj | None) -> None:
         text = corefile.text_of(config_map, self._config.domain)

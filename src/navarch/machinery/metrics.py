@@ -105,12 +105,12 @@ class Histogram(Metric):
         self._children: dict[Labels, list[float]] = {}
         """Counts of each bucket and of +Inf (not cumulative), then the sum."""
 
-    def observe(self, value: float, labels: Labels = ()) -> None:
+    def observe(self, value: float, labels: Labels = (), times: int = 1) -> None:
         child = self._children.get(labels)
         if child is None:
             child = self._children[labels] = [0] * (len(self._buckets) + 2)
-        child[bisect_left(self._buckets, value)] += 1
-        child[-1] += value
+        child[bisect_left(self._buckets, value)] += times
+        child[-1] += value * times
 
     def samples(self) -> Iterator[tuple[str, str, float]]:
         return self.samples_as(self.labels)
