@@ -22,7 +22,6 @@ from navarch.apiserver.server import ApiServer
 from navarch.client.http import HttpClient
 from navarch.client.interface import Client
 from navarch.cluster import pki, workqueue_metrics
-from navarch.why import pod_endpoint
 from navarch.cluster.component_server import Component, ComponentServer, Serving
 from navarch.host.files import write_atomically
 from navarch.http.server import Limits, Server, serve
@@ -30,6 +29,7 @@ from navarch.http.tls import TlsConfig
 from navarch.machinery.clock import RealWorld, World
 from navarch.store.interface import Store
 from navarch.store.memory import MemoryStore
+from navarch.why import pod_endpoint
 
 if TYPE_CHECKING:
     from navarch.controllers.registry import Entry, Running

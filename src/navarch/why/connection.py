@@ -78,7 +78,9 @@ def _name_server(trace: Trace) -> Iterator[Finding]:
     if not servers:
         spec = trace.source["spec"]
         better = "ClusterFirstWithHostNet" if spec.get("hostNetwork") else "ClusterFirst"
-        yield Finding("failed", "the pod asks its node's name servers, not cluster DNS", f"set spec.dnsPolicy to {better}")
+        yield Finding(
+            "failed", "the pod asks its node's name servers, not cluster DNS", f"set spec.dnsPolicy to {better}"
+        )
     elif servers[0] != "cluster DNS":
         service = names.dns_service(trace.facts)
         if not service or servers[0] not in service["spec"]["clusterIPs"]:
@@ -128,7 +130,10 @@ def _why_no_endpoint(trace: Trace, service: Obj) -> tuple[str, str]:
         return "the Service has no selector, and no ready endpoint for this port", f"set spec.selector, or see {slices}"
     pods = [pod for pod in trace.facts.list(PODS, namespace, labelSelector=selector) if not is_terminal(pod)]
     if not pods:
-        return f"no pod has the labels {selector}", f"compare spec.selector with kubectl get pods -n {namespace} --show-labels"
+        return (
+            f"no pod has the labels {selector}",
+            f"compare spec.selector with kubectl get pods -n {namespace} --show-labels",
+        )
     for port in spec["ports"] if trace.proxied else ():
         meant = port["protocol"] == trace.target.protocol and trace.target.port in (port["port"], port.get("nodePort"))
         if meant and not any(target_port(pod, port) for pod in pods):
@@ -156,7 +161,9 @@ def _route(trace: Trace) -> Iterator[Finding]:
         if network.get("status") == "True":
             yield Finding("failed", f"node {name} has no pod network: {network.get('message', '')}", describe)
         elif ready.get("status") != "True":
-            yield Finding("failed", f"node {name} is not ready: {ready.get('message', 'it has not reported')}", describe)
+            yield Finding(
+                "failed", f"node {name} is not ready: {ready.get('message', 'it has not reported')}", describe
+            )
         elif name in trace.silent_nodes:
             remedy = "see that it runs, and that no firewall between the two drops the pod network's packets"
             yield Finding("failed", f"node {name} does not answer node {trace.node}", remedy)
@@ -193,7 +200,9 @@ def _listens(trace: Trace, end: Destination) -> Finding:
     if {end.address, anywhere, "::"} & set(bound):
         return Finding("ok", f"{end if len(trace.destinations) == 1 else 'every pod'} listens on {port}")
     if bound:
-        return Finding("failed", f"{end} listens on {port} only at {_some(bound)}", f"make its server listen at {anywhere}")
+        return Finding(
+            "failed", f"{end} listens on {port} only at {_some(bound)}", f"make its server listen at {anywhere}"
+        )
     others = sorted({f"{each['port']}/{each['protocol']}" for each in sockets})
     use = "set the Service's targetPort to" if trace.proxied else "use"
     remedy = f"{use} a port that is open: {_some(others)}" if others else "no port of it is open: see kubectl logs"

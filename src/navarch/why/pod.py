@@ -123,7 +123,9 @@ def _containers(subject: Subject) -> Iterator[Finding]:
 def _owners(subject: Subject) -> Iterator[Finding]:
     for owner in subject.owners:
         reason = f"{owner['kind']} {owner['name']}: {'; '.join(owner['reasons']) or 'nothing decided yet'}"
-        yield Finding("failed", f"{reason} (last failure: {owner['error']})") if owner["error"] else Finding("ok", reason)
+        yield (
+            Finding("failed", f"{reason} (last failure: {owner['error']})") if owner["error"] else Finding("ok", reason)
+        )
 
 
 CHECKS = {"node": _node, "claims": _claims, "containers": _containers, "owners": _owners}

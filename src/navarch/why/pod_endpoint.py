@@ -5,10 +5,9 @@ The path, /navarch/why/pods/NAMESPACE/NAME, is a nonResourceURL. `pod.py` makes 
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from typing import TYPE_CHECKING, Protocol
 
-from navarch.api.objects import condition_of
 from navarch.apiserver.negotiate import dump
 from navarch.apiserver.request import Request, Response
 from navarch.apiserver.server import ApiServer
@@ -78,5 +77,3 @@ def _owners(server: ApiServer, plane: ControlPlane, obj: Obj, namespace: str) ->
         if found is None:
             return
         obj = found
-
-

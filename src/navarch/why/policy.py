@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 
 from navarch.api.objects import labels_of
+from navarch.api.well_known import REGION, ZONE
 from navarch.client.resources import CLUSTER_NETWORK_POLICIES, NAMESPACES, NETWORK_POLICIES, NODES
 from navarch.dns.records import NAME_SERVER
 from navarch.machinery.types import Obj, key_of
@@ -13,6 +14,9 @@ from navarch.netpol.policies import Direction, Rule
 from navarch.why import names
 from navarch.why.engine import Finding, Unknown
 from navarch.why.trace import Destination, Target, Trace
+
+GIVEN_LABELS = ("-hash", "/pod-name", "/pod-index", ZONE, REGION)
+"""Ends of the labels that the cluster gives a pod, and that the next pod may not have."""
 
 
 def dns_policy(trace: Trace) -> Iterator[Finding]:
@@ -74,7 +78,9 @@ def _denied(trace: Trace, direction: Direction, rule: Rule, end: Destination, is
     port, policies = f"{end.port}/{trace.target.protocol}", ", ".join(map(str, rule.policies))
     what = f"{port} to {'cluster DNS' if is_dns else end}"
     if rule.path:
-        return Finding("failed", f"{rule.path} of {policies} denies {what}", "put a rule that accepts it before that one")
+        return Finding(
+            "failed", f"{rule.path} of {policies} denies {what}", "put a rule that accepts it before that one"
+        )
     if direction == "ingress":
         peer = f"from {_pods_like(trace.source)}"
     elif is_dns:
@@ -87,5 +93,5 @@ def _denied(trace: Trace, direction: Direction, rule: Rule, end: Destination, is
 def _pods_like(pod: Obj) -> str:
     if pod["spec"].get("hostNetwork"):
         return f"an ipBlock with the addresses of node {pod['spec'].get('nodeName')}"
-    labels = ",".join(f"{key}={value}" for key, value in labels_of(pod).items() if not key.endswith("-hash"))
+    labels = ",".join(f"{key}={value}" for key, value in labels_of(pod).items() if not key.endswith(GIVEN_LABELS))
     return f"pods {f'with {labels} ' if labels else ''}in namespace {key_of(pod).namespace}"

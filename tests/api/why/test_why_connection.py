@@ -12,6 +12,7 @@ from click.testing import CliRunner
 from tests.support.objects import pod
 
 from navarch.cli.why import command
+from navarch.netpol.definition import definition
 from navarch.testing import Cluster
 
 PODS: dict[str, dict[str, Any]] = {
@@ -91,6 +92,7 @@ def shop() -> Iterator[Cluster]:
     with Cluster(nodes=2) as cluster:
         client = cluster.client
         client.apply(OTHERS)
+        client.apply(definition())
         client.wait(lambda: client.apply(BAN))
         client.create(pod("pending", nodeSelector={"disk": "none"}))
         for name, spec in PODS.items():
@@ -165,7 +167,8 @@ def test_the_first_finding_that_is_not_ok(shop: Cluster, asked: str, first: str)
 
 
 @pytest.mark.parametrize(
-    ("kind", "status", "said"), [("Ready", "False", "is not ready"), ("NetworkUnavailable", "True", "has no pod network")]
+    ("kind", "status", "said"),
+    [("Ready", "False", "is not ready"), ("NetworkUnavailable", "True", "has no pod network")],
 )
 def test_a_node_in_trouble_is_named(shop: Cluster, kind: str, status: str, said: str) -> None:
     name, address = kind.lower(), f"10.244.99.{len(kind)}"
