@@ -32,6 +32,8 @@ class ApiServerConfig:
     advertise_port: int = 6443
     issuer: str = "https://kubernetes.default.svc.cluster.local"
     """The issuer of service account tokens."""
+    extend_token_expiration: bool = True
+    """Whether pods' tokens hold for a year instead of an hour, for clients that never read theirs again."""
     client_ca_pem: bytes = b""
     """PEM bundle of the authorities whose client certificates name users; empty: certificates say nothing."""
     fixed_tokens: Mapping[str, User] = field(default_factory=dict[str, User])

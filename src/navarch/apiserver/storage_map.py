@@ -110,5 +110,7 @@ def subresource_handlers(
         found[pods, "eviction"] = Eviction(registry, budgets)
     accounts = GroupResource("", "serviceaccounts")
     if registry := registries.get(accounts):
-        found[accounts, "token"] = TokenRequest(registry, registries, tokens, core.world)
+        found[accounts, "token"] = TokenRequest(
+            registry, registries, tokens, core.world, extend=core.config.extend_token_expiration
+        )
     return found

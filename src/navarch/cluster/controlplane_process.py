@@ -17,11 +17,11 @@ from navarch.api import features
 from navarch.apiserver.config import ApiServerConfig
 from navarch.apiserver.outbound.reverse_proxy import KubeletAccess
 from navarch.apiserver.server import ApiServer
-from navarch.cluster import listen_address, pki, state
+from navarch.cluster import hardening, listen_address, pki, state
 from navarch.cluster.addons import objects
 from navarch.cluster.apiserver_files import AccessFiles, with_front_proxy
 from navarch.cluster.component_server import Serving
-from navarch.cluster.config import NODE_PORT_RANGE, ClusterConfig
+from navarch.cluster.config import LOOPBACK, NODE_PORT_RANGE, ClusterConfig
 from navarch.cluster.controlplane import ApiProcess, ControlPlane, ServingConfig, done_before
 from navarch.http.tls import TlsConfig
 from navarch.machinery.clock import RealWorld
@@ -54,7 +54,9 @@ def server_config(config: ClusterConfig, paths: pki.Paths) -> ApiServerConfig:
         kubelets=KubeletAccess(certificate=paths.kubelet_client.cert, key=paths.kubelet_client.key, ca=paths.ca_cert),
         token_key_pem=paths.sa_key.read_bytes(),
     )
-    return with_front_proxy(AccessFiles.at(config.layout.state, config.layout.logs).applied(server), paths)
+    files = AccessFiles.at(config.layout.state, config.layout.logs)
+    server = with_front_proxy(files.applied(server), paths)
+    return hardening.hardened(server, files) if config.spec.hardened else server
 
 
 class ControlPlaneProcess:
@@ -89,7 +91,7 @@ class ControlPlaneProcess:
     async def _serve(self, api: ApiProcess, plane: ControlPlane) -> None:
         spec, layout, paths = self._config.spec, self._config.layout, self._paths
         root_ca, tls = paths.ca_cert.read_text(), TlsConfig(certificate=paths.apiserver.cert, key=paths.apiserver.key)
-        host = listen_address.EVERYWHERE[spec.families[0]]
+        host = LOOPBACK if spec.hardened else listen_address.EVERYWHERE[spec.families[0]]
         manager, scheduler = (
             Serving(host, layout.controller_manager_port, tls),
             Serving(host, layout.scheduler_port, tls),

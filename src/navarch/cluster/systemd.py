@@ -71,7 +71,7 @@ def install(layout: MachineLayout, command: Sequence[str]) -> None:
     """Writes the unit where it is not as it should be, and has it start with the machine. Starts nothing."""
     path, wanted = UNITS / unit_name(layout), unit(layout, command, os.environ)
     if not path.exists() or path.read_text() != wanted:
-        write_atomically(path, wanted, 0o644)
+        write_atomically(path, wanted)
         _systemctl("daemon-reload")
     _systemctl("enable", "--quiet", unit_name(layout))
 

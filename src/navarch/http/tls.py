@@ -47,6 +47,7 @@ def server_context(config: TlsConfig) -> Any:
     context = SSL.Context(SSL.TLS_SERVER_METHOD)
     context.set_min_proto_version(SSL.TLS1_2_VERSION)
     context.set_options(SSL.OP_NO_COMPRESSION | SSL.OP_NO_RENEGOTIATION | SSL.OP_CIPHER_SERVER_PREFERENCE)
+    context.set_cipher_list(b"ECDHE+AESGCM:ECDHE+CHACHA20")
     context.set_tls13_ciphersuites(b"TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256")
     context.use_certificate_chain_file(str(config.certificate))
     context.use_privatekey_file(str(config.key))

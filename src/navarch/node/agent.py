@@ -31,7 +31,7 @@ from navarch.machinery.errors import StatusError
 from navarch.netpol.enforcer import Enforcer, EnforcerConfig
 from navarch.netpol.rules import Settings
 from navarch.network.pod_network import PodNetwork
-from navarch.node import firewall, preload, runtime, shims
+from navarch.node import firewall, hardening, preload, runtime, shims
 from navarch.node.config import STARTED, NodeConfig
 from navarch.node.gateway import Gateway
 from navarch.node.identity import IdentityFiles
@@ -79,7 +79,7 @@ def kubelet_config(node: NodeConfig, node_ips: tuple[str, ...]) -> KubeletConfig
         made = configuration.follow(given, made)
     if (providers := layout.credential_providers / "config.yaml").exists():
         made = replace(made, credential_providers=credential_providers.read(providers, layout.credential_providers))
-    return made
+    return hardening.hardened(made) if node.spec.hardened else made
 
 
 class LoadedImages:
@@ -110,7 +110,7 @@ def proxy_config(node: NodeConfig, node_ips: tuple[str, ...]) -> ProxyConfig:
         bridge=layout.bridge,
         health_port=layout.proxy_health_port,
         metrics_port=layout.proxy_metrics_port,
-        metrics_address="",  # monitoring runs in pods
+        metrics_address="127.0.0.1" if spec.hardened else "",  # monitoring runs in pods
     )
 
 
@@ -128,6 +128,7 @@ def dns_config(node: NodeConfig, node_ips: tuple[str, ...]) -> DnsConfig:
         clients=(*node.spec.cidrs, *node.link_cidrs, "127.0.0.0/8", "::1", *node_ips, *hostname.addresses()),
         resolv_conf=node.layout.resolv_conf,
         metrics_port=node.layout.dns_metrics_port,
+        last_good=node.layout.state / "Corefile",
     )
 
 
@@ -174,6 +175,8 @@ class Node:
 
     async def start(self) -> None:
         layout = self._config.layout
+        if self._config.spec.hardened:
+            hardening.close_files(layout)
         await self._network.guard()
         await asyncio.to_thread(firewall.let_cluster_through, layout, self._config.api_port, self._config.network())
         await asyncio.gather(self._start_runtime(), self._wait_for_api())

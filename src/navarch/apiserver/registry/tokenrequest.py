@@ -35,11 +35,14 @@ class TokenRequest(SubresourceHandler):
         registries: Mapping[GroupResource, Registry],
         tokens: ServiceAccountTokens,
         world: World,
+        *,
+        extend: bool,
     ) -> None:
         self._accounts = accounts
         self._registries = registries
         self._tokens = tokens
         self._world = world
+        self._extend = extend
 
     async def create(self, call: Call, body: Obj) -> Obj:
         self._check_address(call, body.get("metadata") or {})
@@ -62,7 +65,8 @@ class TokenRequest(SubresourceHandler):
         reference = spec.get("boundObjectRef")
         bound = self._bound(call, reference) if reference else {}
         life, warn_after = seconds, 0
-        if seconds == PROJECTED_SECONDS and "pod" in bound and set(audiences) <= set(self._tokens.audiences):
+        projected = seconds == PROJECTED_SECONDS and "pod" in bound and set(audiences) <= set(self._tokens.audiences)
+        if projected and self._extend:
             life, warn_after = EXTENDED_SECONDS, seconds
         token = ""
         if not call.dry_run:

@@ -1,4 +1,4 @@
-"""The objects that a cluster has before its first request: rights of administrators and nodes, its spec, and a storage class."""
+"""The objects that a cluster has before its first request: rights of administrators and nodes, its spec, and some defaults."""
 
 from __future__ import annotations
 
@@ -11,6 +11,7 @@ from navarch.api.well_known import JOINING_NODES, LOCAL_PROVISIONER
 from navarch.client.interface import Client, Resource
 from navarch.client.resources import CONFIG_MAPS, CUSTOM_RESOURCE_DEFINITIONS, STORAGE_CLASSES
 from navarch.cluster.pki import ADMINISTRATORS, KUBELET_CLIENT
+from navarch.dns import corefile
 from navarch.host import config_file
 from navarch.machinery.errors import StatusError
 from navarch.machinery.types import Obj
@@ -76,8 +77,12 @@ STANDARD: Obj = {
     "volumeBindingMode": "WaitForFirstConsumer",
     "allowVolumeExpansion": True,
 }
-GIVEN_ONCE: tuple[tuple[Resource, Obj], ...] = ((STORAGE_CLASSES, STANDARD),)
-"""A fresh cluster gets these; who changes or deletes one does so for good."""
+
+
+def given_once(spec: ClusterSpec) -> Iterator[tuple[Resource, Obj]]:
+    """Yields what a fresh cluster gets. Who changes or deletes one of them does so for good."""
+    yield STORAGE_CLASSES, STANDARD
+    yield CONFIG_MAPS, corefile.default_config_map(spec.dns_domain)
 
 
 def kept(spec: ClusterSpec) -> Iterator[tuple[Resource, Obj]]:
@@ -88,7 +93,7 @@ def kept(spec: ClusterSpec) -> Iterator[tuple[Resource, Obj]]:
         binding = {"roleRef": _reference("ClusterRole", role), "subjects": [_reference(kind, who)]}
         yield CLUSTER_ROLE_BINDINGS, {"metadata": {"name": name}, **binding}
     metadata = {"name": NODE_CONFIG, "namespace": CONFIG_MAP.namespace}
-    rule = _rule("", "configmaps") | {"resourceNames": [CONFIG_MAP.name, "coredns"]}
+    rule = _rule("", "configmaps") | {"resourceNames": [CONFIG_MAP.name, corefile.NAME]}
     readers = [_reference("Group", NODES), _reference("Group", JOINING_NODES)]
     yield ROLES, {"metadata": metadata, "rules": [rule]}
     yield ROLE_BINDINGS, {"metadata": metadata, "roleRef": _reference("Role", NODE_CONFIG), "subjects": readers}
@@ -104,7 +109,7 @@ async def publish(api: Client, spec: ClusterSpec) -> None:
     if await _find(api, CLUSTER_ROLES, {"name": LOCAL_VOLUMES}) is None:
         with suppress(StatusError):  # its controller would come later than the first nodes; one that is there stays
             await api.create(CUSTOM_RESOURCE_DEFINITIONS, definition())
-        await asyncio.gather(*(_ensure(api, *each) for each in GIVEN_ONCE))
+        await asyncio.gather(*(_ensure(api, *each) for each in given_once(spec)))
     await asyncio.gather(*(_ensure(api, *each) for each in kept(spec)))
 
 
