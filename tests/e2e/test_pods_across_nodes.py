@@ -54,6 +54,11 @@ def test_a_pod_knows_its_addresses_of_both_families(three_nodes: Cluster, pods: 
     assert told.split() == [",".join(own), ",".join(hosts), *own]
 
 
+def test_pods_are_connected_again_to_a_bridge_that_was_deleted(three_nodes: Cluster, pods: list[Pod]) -> None:
+    run("ip", "link", "delete", three_nodes.config.layout.bridge)
+    assert_connected(three_nodes, pods)
+
+
 def test_encryption_is_turned_on_under_running_pods_and_ends_with_the_cluster(
     three_nodes: Cluster, pods: list[Pod]
 ) -> None:

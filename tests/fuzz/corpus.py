@@ -168,6 +168,7 @@ def inputs() -> dict[str, list[bytes]]:
         "cel": [text.encode() for text in EXPRESSIONS],
         "query": [text.encode() for text in QUERIES],
         "dns": _dns(),
+        "node-attachment": [b'{"links":["192.0.2.1/24","fd00::1/64"],"mtu":1450,"behind":"a","wireguard_port":51871}'],
         "corefile": [
             corefile.default_text("cluster.local").encode(),
             b"test:53 10.0.0.0/9 {\nrewrite name suffix test b\nhosts {\n::1 a.b\n}\nforward . [::1]:54\n}",

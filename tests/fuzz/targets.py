@@ -35,6 +35,7 @@ from navarch.machinery.cel.values import CelError, CostExceeded
 from navarch.machinery.clock import RealWorld
 from navarch.machinery.errors import StatusError
 from navarch.machinery.types import GroupKind
+from navarch.network import peers
 
 Target = Callable[[bytes], None]
 KINDS = [("", "Pod"), ("", "Service"), ("apps", "Deployment"), ("", "ConfigMap"), ("networking.k8s.io", "Ingress")]
@@ -256,6 +257,14 @@ def corefile_text(data: bytes) -> None:
         answers.resolve(corefile.parse(data.decode(errors="replace")), NoObjects(), "a.test", wire.A)
 
 
+def node_attachment(data: bytes) -> None:
+    try:
+        found = peers.read_attachment(data.decode(errors="replace"))
+    except ValueError:
+        return
+    assert peers.read_attachment(found.encoded()) == found
+
+
 TARGETS: dict[str, Target] = {
     "json": json_body,
     "yaml": yaml_body,
@@ -272,6 +281,7 @@ TARGETS: dict[str, Target] = {
     "query": query,
     "dns": dns_message,
     "corefile": corefile_text,
+    "node-attachment": node_attachment,
     "spdy": spdy,
     "websocket": websocket,
 }

@@ -20,6 +20,8 @@ from navarch.kernel import nft, sysctl
 from navarch.network import cni, pod_network
 from navarch.network.config import VXLAN_PORT
 from navarch.network.peers import ANNOTATION
+from navarch.node import firewall
+from navarch.node.layout import MachineLayout
 
 End = tuple[Host, Sequence[str]]
 
@@ -202,6 +204,29 @@ def test_only_nodes_send_into_the_tunnel(site: Site) -> None:
         with sender.socket(a.ips[0], "udp") as forger:
             forger.sendto(b"\x08\0\0\0" + (a.config.vni << 8).to_bytes(4) + bytes(60), (a.ips[0], VXLAN_PORT))
         wait_for("it is dropped", lambda guard=guard, before=before: counted(guard.host, a.config.nft_table) > before)
+
+
+@pytest.mark.parametrize("versions", [(4, 6), (6, 4)], ids=str)
+def test_a_firewall_that_drops_lets_the_cluster_through_and_no_stranger(
+    tmp_path: Path, versions: tuple[int, ...]
+) -> None:
+    with Site(tmp_path, versions) as site:
+        a, b, far = (site.add_node(name) for name in ("a", "b", "far"))
+        a.host.run("ip6tables", "-A", "INPUT", "-p", "icmpv6", "-m", "hl", "--hl-eq", "255", "-j", "ACCEPT")
+        for program, chain in itertools.product(firewall.PROGRAMS.values(), ("INPUT", "FORWARD")):
+            a.host.run(program, "-P", chain, "DROP")
+        with a.host.entered():
+            firewall.let_cluster_through(MachineLayout(), PORT, a.config)
+        here = a.add_pod()
+        for node in (b, far):
+            assert_reaches(pod := node.add_pod(), here)
+            for client, address in itertools.product((node.host, pod[0]), a.ips):
+                seen_as(client, address)
+        with pytest.raises(TimeoutError):
+            site.router.ask(a.ips[0], PORT, timeout=0.3)
+        with a.host.entered():
+            firewall.close(MachineLayout())
+        assert not any("navarch" in a.host.run(program, "-S").stdout for program in firewall.PROGRAMS.values())
 
 
 def test_a_link_that_drops_pods_addresses_gets_a_tunnel(site: Site) -> None:

@@ -16,6 +16,7 @@ from navarch.host import ports
 from navarch.host.files import private_folder
 from navarch.images.debian import PackageError
 from navarch.kubelet.volumes.folders import remove_all
+from navarch.network import wireguard
 from navarch.node import config as node_config
 from navarch.node import node_paths, preload, runtime, teardown
 from navarch.node.config import NodeConfig
@@ -42,6 +43,7 @@ def ensure(place: MachineLayout, asked: options.Options, progress: Progress, ret
             up(config, progress)
         return config
     wanted = options.changed(config, asked)
+    _judge_encryption(wanted.nodes[0])
     state.save(wanted)
     if changes := options.differences(config, wanted):
         with progress.step("changed options") as step:
@@ -108,6 +110,7 @@ def prepare_machine(layout: MachineLayout, progress: Progress) -> None:
 
 def configure(node: NodeConfig) -> None:
     """Writes the files that a node's processes read. One that runs by another configuration starts anew."""
+    _judge_encryption(node)
     for folder in (node.layout.state, node.layout.run):
         private_folder(folder)
     runtime.write_configuration(node.layout)
@@ -117,6 +120,14 @@ def configure(node: NodeConfig) -> None:
             return
     node_config.save(node)
     processes.restart(node.layout, processes.NODE)
+
+
+def _judge_encryption(node: NodeConfig) -> None:
+    if node.spec.encrypted and not node.behind:
+        try:
+            wireguard.check()
+        except OSError as error:
+            raise ClusterError(str(error)) from None
 
 
 def resume(node: NodeConfig, config: ClusterConfig | None) -> None:

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
+from pathlib import Path
 from typing import Any
 
 import orjson
@@ -10,8 +12,21 @@ from navarch.network.config import NetworkConfig
 from navarch.network.peers import Peer
 
 FILE = "10-navarch.conflist"
+RESULTS = Path("/var/lib/cni/results")
+"""Where runtimes keep what the plugins have answered for each pod."""
 SOLICIT_MILLISECONDS = "50"
 """An address on the bridge that nobody holds is refused after three times this, instead of three seconds."""
+
+
+def ports(config: NetworkConfig) -> set[str]:
+    """Reads the names of the links that pods were connected to the bridge with."""
+    found: set[str] = set()
+    for file in RESULTS.glob(f"{config.table}-*"):
+        with suppress(OSError, ValueError, KeyError):  # its pod comes or goes just now
+            kept = orjson.loads(file.read_bytes())
+            if kept["networkName"] == config.table:
+                found |= {each["name"] for each in kept["result"]["interfaces"] if not each.get("sandbox")}
+    return found - {config.bridge}
 
 
 def conflist(config: NetworkConfig, me: Peer) -> bytes:

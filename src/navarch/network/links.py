@@ -99,6 +99,8 @@ def address_bridge(config: NetworkConfig, me: Peer, links: Links) -> None:
     link = links.get(config.bridge, Link())
     if not link.addresses:
         iproute.run("link", "set", config.bridge, "address", vxlan.mac(me))
+        for port in cni.ports(config) & links.keys():  # somebody has deleted the bridge under running pods
+            iproute.batch([f"link set {port} master {config.bridge}", f"link set {port} type bridge_slave hairpin on"])
     _address(config.bridge, link, me, [ip_interface(f"{each[1]}/{each.prefixlen}") for each in me.ranges])
 
 

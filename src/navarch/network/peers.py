@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import bisect
 import re
 from collections.abc import Iterable
 from ipaddress import ip_address, ip_interface, ip_network
@@ -121,19 +122,15 @@ def read_peers(config: NetworkConfig, me: Peer, nodes: Iterable[Published]) -> t
     one counts. A Node without the annotation is an object only, or has no network yet."""
     peers: list[Peer] = []
     problems: dict[str, str] = {}
-    owners = dict.fromkeys(_claims(config, me), me.name)
+    claims = _Claims()
+    claims.add(me)
     for node in sorted(node for node in nodes if node.annotation and node.name != me.name):
         try:
             peer = read_peer(config, node, read_attachment(node.annotation))
+            claims.add(peer)
+            peers.append(peer)
         except ValueError as error:
             problems[node.name] = str(error)
-            continue
-        claims = _claims(config, peer)
-        if taken := next((claim for claim in claims if claim in owners), None):
-            problems[node.name] = f"{taken} belongs to node {owners[taken]}: remove one of the two nodes"
-        else:
-            owners |= dict.fromkeys(claims, peer.name)
-            peers.append(peer)
     return peers, problems
 
 
@@ -142,8 +139,32 @@ def ranges_of(config: NetworkConfig, peer: Peer) -> list[Network]:
     return [*peer.ranges, *([ip_network(config.api_address)] if peer.attachment.api_server else [])]
 
 
-def _claims(config: NetworkConfig, peer: Peer) -> list[str]:
-    return [str(each) for each in (*peer.addresses, *ranges_of(config, peer), peer.attachment.wireguard_key) if each]
+class _Claims:
+    """What only one node can have, with the name of that node."""
+
+    def __init__(self) -> None:
+        self._owners: dict[object, str] = {}
+        self._ranges: list[Network] = []
+        """Sorted and disjoint, so that one more can overlap only its neighbours."""
+
+    def add(self, peer: Peer) -> None:
+        """Raises ValueError, and adds nothing, where another node has any of it."""
+        api_server = "the API server's address" if peer.attachment.api_server else ""
+        wanted = [each for each in (*peer.addresses, *peer.ranges, peer.attachment.wireguard_key, api_server) if each]
+        for each in (*wanted, *(other for own in peer.ranges for other in self._overlapping(own))):
+            if each in self._owners:
+                raise ValueError(f"{each} belongs to node {self._owners[each]}: remove one of the two nodes")
+        self._owners |= dict.fromkeys(wanted, peer.name)
+        for each in peer.ranges:
+            bisect.insort(self._ranges, each, key=_start)
+
+    def _overlapping(self, network: Network) -> list[Network]:
+        at = bisect.bisect(self._ranges, _start(network), key=_start)
+        return [other for other in self._ranges[max(at - 1, 0) : at + 1] if other[0] in network or network[0] in other]
+
+
+def _start(network: Network) -> tuple[int, int]:
+    return network.version, int(network.network_address)
 
 
 def _without_zone(text: str) -> str:

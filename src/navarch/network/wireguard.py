@@ -16,7 +16,7 @@ from navarch.network.topology import Path
 
 OVERHEAD = {4: 60, 6: 80}
 """Bytes that it adds to a packet, by the IP version between the nodes."""
-PACKAGES = {"wg": "wireguard-tools", "wireguard-go": "wireguard-go"}
+PACKAGES = {"wg": "wireguard-tools", "wireguard-go": "wireguard-go wireguard-tools"}
 TIMEOUT_SECONDS = 60.0
 
 
@@ -30,6 +30,15 @@ def peer_sections(config: NetworkConfig, paths: Iterable[Path]) -> str:
         allowed = ", ".join(map(str, (*ranges_of(config, path.peer), *path.peer.addresses)))
         sections.setdefault(path.hop.name, head).append(f"AllowedIPs = {allowed}")
     return "".join(f"{line}\n" for lines in sections.values() for line in lines)
+
+
+def check() -> None:
+    """Raises OSError, with the remedy, where this machine cannot encrypt. It changes nothing."""
+    try:
+        _run("unshare", "--net", _program("ip"), "link", "add", "trial", "type", "wireguard")
+    except OSError:
+        _program("wireguard-go")
+    _program("wg")
 
 
 def public_key(config: NetworkConfig) -> str:
@@ -57,12 +66,16 @@ def _private_key(config: NetworkConfig) -> str:
     return file.read_text()
 
 
-def _run(name: str, *words: str, text: str = "") -> str:
+def _program(name: str) -> str:
     if not (program := shutil.which(name, path=SEARCH_PATH)):
-        raise OSError(f"encryption between nodes needs {name}: apt-get install {PACKAGES[name]}")
+        raise OSError(f"encryption between nodes needs {name}: apt-get install {PACKAGES.get(name, name)}")
+    return program
+
+
+def _run(name: str, *words: str, text: str = "") -> str:
     try:
         done = subprocess.run(
-            [program, *words],
+            [_program(name), *words],
             input=text,
             capture_output=True,
             text=True,
