@@ -5,7 +5,7 @@ from __future__ import annotations
 import socket
 import tempfile
 import time
-from contextlib import suppress
+from contextlib import ExitStack, suppress
 from pathlib import Path
 
 from bench.report import Report, median
@@ -16,6 +16,8 @@ from tests.support.pod_network import PORT, Node, Site
 from navarch.kernel import nft, sysctl
 
 ROUNDS, BYTES = 100, 16 << 20
+TRACKING = "table inet tracking { chain forward { type filter hook forward priority 0; ct state invalid drop; }; }"
+"""Services need connections tracked, whatever the pod network is."""
 Pod = tuple[Host, str]
 
 
@@ -61,8 +63,8 @@ def _ours(site: Site) -> dict[str, Stream]:
     return _streams(site, client, servers)
 
 
-def _bare(site: Site) -> dict[str, Stream]:
-    """Each pod has a veth pair to its node, which routes: no bridge, no connection tracking, and the largest MTU."""
+def _bare(site: Site, rules: str = "flush ruleset") -> dict[str, Stream]:
+    """Each pod has a veth pair to its node, which routes: no bridge, and the largest MTU."""
     a, b, far = _nodes(site, start=False)
     pods: list[Pod] = []
     for number, node in enumerate((a, a, b, far)):
@@ -73,6 +75,9 @@ def _bare(site: Site) -> dict[str, Stream]:
         with node.host.entered():
             sysctl.write("net/ipv4/ip_forward", "1")
         pods.append((pod, f"{net}.2"))
+    for node in (a, b, far):
+        with node.host.entered():
+            nft.apply(rules)
     a.host.ip(f"route add 10.244.2.0/24 via {b.ips[0]}")
     b.host.ip(f"route add 10.244.0.0/24 via {a.ips[0]}")
     for node, other, net in ((a, far, "10.244.3"), (far, a, "10.244.0")):
@@ -85,16 +90,15 @@ def _bare(site: Site) -> dict[str, Stream]:
 
 
 def measure() -> None:
-    report = Report("Pod to pod, Gbit/s for each core", ["way", "bare", "ours", "ratio", "bare twice"])
+    report = Report("Pod to pod, Gbit/s for each core", ["way", "bare", "ours", "ratio", "bare twice", "bare tracked"])
     report.begin()
-    with tempfile.TemporaryDirectory() as name:
-        folder = Path(name)
-        with Site(folder, (4,)) as first, Site(folder, (4,)) as second, Site(folder, (4,)) as third:
-            cases = _bare(first), _ours(second), _bare(third)
-            for way in cases[0]:
-                for _ in range(ROUNDS):
-                    for case in cases:
-                        case[way].send()
-                bare, ours, again = (case[way].gigabits for case in cases)
-                ratios = (median([x / y for x, y in zip(each, bare, strict=True)]) for each in (ours, again))
-                report.add(way, median(bare), median(ours), *(f"{ratio:.3f}" for ratio in ratios))
+    with tempfile.TemporaryDirectory() as folder, ExitStack() as stack:
+        sites = [stack.enter_context(Site(Path(folder), (4,))) for _ in range(4)]
+        cases = _bare(sites[0]), _ours(sites[1]), _bare(sites[2]), _bare(sites[3], TRACKING)
+        for way in cases[0]:
+            for _ in range(ROUNDS):
+                for case in cases:
+                    case[way].send()
+            bare, *others = (case[way].gigabits for case in cases)
+            ratios = (median([x / y for x, y in zip(each, bare, strict=True)]) for each in others)
+            report.add(way, median(bare), median(others[0]), *(f"{ratio:.3f}" for ratio in ratios))
