@@ -1,19 +1,21 @@
-"""Runs Kubernetes' own end-to-end tests on a real cluster, with stand-ins for their images: `KUBERNETES MADE [FOCUS [SKIP]]`."""
+"""Runs Kubernetes' own end-to-end tests on three real nodes, dual-stack, with stand-ins for their images: `KUBERNETES MADE [FOCUS [SKIP]]`."""
 
 from __future__ import annotations
 
 import dataclasses
+import io
 import json
 import os
 import re
 import subprocess
 import sys
+import tarfile
 import tempfile
 from collections import Counter
 from collections.abc import Iterator
 from pathlib import Path
 
-from tests.support.harness import Cluster, Network, build_archives, new_cluster, run, wait_for
+from tests.support.harness import Cluster, Network, build_archives, new_cluster, run
 
 from navarch.images import debian, recipes
 from navarch.images.archive import Image, write
@@ -22,7 +24,8 @@ HERE = Path(__file__).parent
 CONFORMANCE = r"\[Conformance\]"
 STAGES = {"ipc-utils": "tools", "glibc-dns-testing": "tools", "perl": "tools", "busybox": "", "nginx": "", "pause": ""}
 """Image -> its stage in the Containerfile where that has another name; none where the cluster can build the image itself."""
-PROCESSES = 4
+PROCESSES = int(os.environ.get("NAVARCH_SUITE_PROCESSES", "8"))
+"""So many tests run at once. Most of their time is waiting."""
 HOURS = 6
 
 
@@ -52,6 +55,24 @@ def images(kubernetes: Path, made: Path) -> Iterator[Path]:
             yield path
 
 
+def merged(archives: list[Path], target: Path) -> list[Path]:
+    """Returns the archives with the large ones made into one: they share most of their layers, and each node loads them all."""
+    large = [path for path in archives if path.stat().st_size > 100e6]
+    manifests: list[object] = []
+    with tarfile.open(target, "w") as whole:
+        for path in large:
+            with tarfile.open(path) as part:
+                for member in filter(tarfile.TarInfo.isfile, part):
+                    if member.name == "manifest.json":
+                        manifests += json.load(part.extractfile(member))
+                    elif member.name not in whole.getnames():
+                        whole.addfile(member, part.extractfile(member))
+        listing = tarfile.TarInfo("manifest.json")
+        listing.size = len(text := json.dumps(manifests).encode())
+        whole.addfile(listing, io.BytesIO(text))
+    return [target, *(path for path in archives if path not in large)]
+
+
 def with_bash(image: Image) -> Image:
     """The image with another shell: that of Debian's busybox hands no variable on whose name has a dash."""
     bash = debian.contents(["bash-static"])["bin/bash-static"]
@@ -72,8 +93,8 @@ def test(cluster: Cluster, made: Path, focus: str, skip: str) -> Path:
     report = made / "report.json"
     command = [
         str(made / "programs/ginkgo"), f"--procs={PROCESSES}", f"--focus={focus}", *([f"--skip={skip}"] if skip else []),
-        f"--timeout={HOURS}h", "--json-report=report.json", f"--output-dir={made}", str(made / "programs/e2e.test"), "--",
-        "--provider=skeleton", f"--kubeconfig={cluster.kubeconfig}", f"--kubectl-path={made.parents[1]}/.venv/bin/kubectl",
+        f"--timeout={HOURS}h", "--no-color", "--silence-skips", "--json-report=report.json", f"--output-dir={made}", str(made / "programs/e2e.test"), "--",
+        "--provider=skeleton", "--dump-logs-on-failure=false", f"--kubeconfig={cluster.kubeconfig}", f"--kubectl-path={made.parents[1]}/.venv/bin/kubectl",
     ]  # fmt: skip
     subprocess.run(command, env=cluster.environment, check=False, timeout=HOURS * 3600)
     return report
@@ -82,30 +103,33 @@ def test(cluster: Cluster, made: Path, focus: str, skip: str) -> Path:
 def summary(report: Path) -> tuple[str, bool]:
     """The results in Markdown, and whether all passed."""
     specs = [spec for suite in json.loads(report.read_text()) for spec in suite["SpecReports"] or ()]
-    ran = [spec for spec in specs if spec["LeafNodeType"] == "It" and spec["State"] not in ("skipped", "pending")]
-    counts = Counter(spec["State"] for spec in ran)
-    lines = [f"{counts['passed']} of {len(ran)} passed.", ""]
-    for spec in ran:
-        if spec["State"] != "passed":
-            reason = spec.get("Failure", {}).get("Message", "").strip().partition("\n")[0]
-            words = " ".join([*(spec["ContainerHierarchyTexts"] or ()), spec["LeafNodeText"]])
-            lines.append(f"- {spec['State']}: {words}: {reason[:200]}")
-    return "\n".join(lines) + "\n", counts["passed"] == len(ran) > 0
+    chosen = [
+        spec for spec in specs if spec["LeafNodeType"] == "It" and (spec["State"] == "passed" or "Failure" in spec)
+    ]
+    counts = Counter(spec["State"] for spec in chosen)
+    ran = len(chosen) - counts["skipped"]
+    lines: list[str] = []
+    for spec in chosen:
+        reason = spec.get("Failure", {}).get("Message", "").strip().partition("\n")[0]
+        words = " ".join([*(spec["ContainerHierarchyTexts"] or ()), spec["LeafNodeText"]])
+        lines.append(f"- {spec['State']}: {words}" + (f": {reason[:200]}" if reason else ""))
+    lines.sort(key=lambda line: (line.startswith("- passed"), line))
+    head = f"{counts['passed']} of {ran} passed; {counts['skipped']} more skipped themselves."
+    return "\n".join([head, "", *lines, ""]), counts["passed"] == ran > 0
 
 
 def main() -> None:
     kubernetes, made = Path(sys.argv[1]), Path(sys.argv[2])
     focus, skip = [*sys.argv[3:], "", ""][:2]
     archives = build_archives()
-    prepared = list(images(kubernetes, made))
-    Network()
+    prepared = merged(list(images(kubernetes, made)), made / "images.tar")
+    Network().add_ipv6()
     with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as directory:
         cluster = new_cluster("conformance", Path(directory), archives)
         try:
-            cluster.up()
+            cluster.up("--nodes", "3")
             for path in prepared:
                 cluster.navarch("image", "load", str(path), timeout=600)
-            wait_for("a ready node", lambda: " Ready " in cluster.kubectl("get", "nodes").stdout)
             text, passed = summary(test(cluster, made, focus or CONFORMANCE, skip))
         finally:
             cluster.navarch("down", check=False)
