@@ -12,6 +12,7 @@ from tests.support.harness import ROOT, Cluster, Network, run, wait_for
 from tests.support.hosts import Host
 
 from navarch.images import recipes
+from navarch.machinery.go_text import host_port
 
 EXAMPLE = ROOT / "examples" / "envoy-sidecar"
 
@@ -40,7 +41,7 @@ def test_a_request_passes_the_envoys_of_both_pods(cluster: Cluster, image: Path)
         client, web = cluster.get("pods", "-n", "shop")["items"]
         service = cluster.get("service", "web", "-n", "shop")["spec"]["clusterIP"]
         assert "Welcome to nginx!" in done.stdout
-        assert f"x-mesh-outbound: {client['metadata']['name']} to {service}:80" in done.stderr
+        assert f"x-mesh-outbound: {client['metadata']['name']} to {host_port(service, 80)}" in done.stderr
         assert f"x-mesh-inbound: {web['metadata']['name']} from {client['status']['podIP']}" in done.stderr
     finally:
         made = ("mutatingwebhookconfiguration/mesh", "namespace/shop", "namespace/mesh-system")
