@@ -159,10 +159,12 @@ class Cri:
         """The path of a sandbox's network namespace, as containerd and CRI-O tell it; "" where it is the node's own."""
         answer = await self._call(RUNTIME, "PodSandboxStatus", {"pod_sandbox_id": sandbox, "verbose": True})
         try:
-            namespaces = orjson.loads(answer["info"]["info"])["runtimeSpec"]["linux"]["namespaces"]
+            info = orjson.loads(answer["info"]["info"])
+            networks = [each for each in info["runtimeSpec"]["linux"]["namespaces"] if each["type"] == "network"]
+            # One that is made together with a user namespace may have no path.
+            return (networks[0].get("path") or f"/proc/{info['pid']}/ns/net") if networks else ""
         except (KeyError, TypeError, ValueError):
             raise CriError("UNIMPLEMENTED", "the runtime does not tell a sandbox's namespaces") from None
-        return next((each.get("path", "") for each in namespaces if each["type"] == "network"), "")
 
     # -- containers
 
