@@ -20,7 +20,7 @@ from navarch.netpol import sandboxes
 from navarch.netpol.inventory import dns_pod, numbers_of, pod_of
 from navarch.netpol.policies import Policy
 from navarch.netpol.reports import Reports
-from navarch.netpol.rules import MAX_COMBINATIONS, Ruleset, Settings, compile_rules
+from navarch.netpol.rules import MAX_CHAINS, MAX_COMBINATIONS, Ruleset, Settings, compile_rules
 from navarch.netpol.sandboxes import Sandbox
 from navarch.netpol.table import Table
 from navarch.netpol.view import View
@@ -40,8 +40,8 @@ NO_SOURCE_GUARD = (
     "drop the capability NET_RAW of pods, or use a kernel with CONFIG_NF_TABLES_BRIDGE"
 )
 OVERSIZED = (
-    f"the policies of a pod make more than {MAX_COMBINATIONS} combinations of peers and ports, so all are denied: "
-    "use fewer rules, or ranges"
+    f"the policies of a pod make more than {MAX_COMBINATIONS} combinations of peers and ports, or {MAX_CHAINS} "
+    "different lists of ports, so all are denied: use fewer rules, or ranges"
 )
 
 

@@ -35,8 +35,8 @@ ALLOW = "return"
 NEIGHBOUR_DISCOVERY = (
     "icmpv6 type { nd-neighbor-solicit, nd-neighbor-advert, mld-listener-report, mld2-listener-report }"
 )
-MAX_COMBINATIONS = 200_000
-"""Of peers and ports, for one pod and direction. One namespace must not take up the node's memory and time."""
+MAX_COMBINATIONS, MAX_CHAINS = 200_000, 2_000
+"""Of peers and ports, and of different lists of ports, for one pod and direction. One namespace must not take up the node's memory and time."""
 
 
 class Settings(NamedTuple):
@@ -63,7 +63,7 @@ class Ruleset:
     selected: set[int] = field(default_factory=set[int])
     """The addresses of the node's pods that some policy applies to."""
     oversized: set[PolicyName] = field(default_factory=set[PolicyName])
-    """Policies that together exceed MAX_COMBINATIONS for a pod, which is cut off instead."""
+    """Policies that together exceed the limits for a pod, which is cut off instead."""
 
 
 class _Match(NamedTuple):
@@ -236,7 +236,7 @@ class _Compiler:
 
     def _count(self, combinations: int) -> None:
         self._combinations += combinations
-        if self._combinations > MAX_COMBINATIONS:
+        if self._combinations > MAX_COMBINATIONS or len(self._chains) > MAX_CHAINS:
             raise _TooLarge
 
 
