@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from contextlib import suppress
 from itertools import islice
 
-from navarch.kernel import netns
+from navarch.kernel import namespaces
 from navarch.machinery.types import Obj
 
 TCP_LISTEN, UDP_UNCONNECTED = "0A", "07"
@@ -18,7 +18,7 @@ MAX_ROWS = 20_000
 
 def listening(namespace: str) -> list[Obj]:
     """Returns protocol, address and port of each. It enters the namespace, so call it in a thread. Raises OSError."""
-    with netns.entered(namespace):
+    with namespaces.in_network(namespace):
         return [{"protocol": protocol, "address": ip, "port": port} for protocol, ip, port in sorted(set(_bound()))]
 
 

@@ -14,7 +14,7 @@ from typing import NamedTuple
 import orjson
 
 from navarch.host.files import write_atomically
-from navarch.kernel import iproute, netns
+from navarch.kernel import iproute, namespaces
 from navarch.netpol.inventory import Pod, numbers_of
 from navarch.netpol.rules import Chains, Ruleset, vmap
 
@@ -37,7 +37,7 @@ class Sandbox(NamedTuple):
 
 def find_port(network: str) -> tuple[str, str] | None:
     """Returns the port and the MAC address of the network namespace at a path; None without a veth. Raises OSError."""
-    with netns.entered(network):
+    with namespaces.in_network(network):
         links = [link for link in iproute.show("link", "show", "type", "veth") if link.get("ifname") == "eth0"]
     return (socket.if_indextoname(links[0]["link_index"]), links[0]["address"]) if links else None
 

@@ -13,7 +13,7 @@ from typing import Any
 
 from navarch.http import spdy, websocket
 from navarch.http.messages import Request, Response, Tunnel
-from navarch.kernel import netns
+from navarch.kernel import namespaces
 from navarch.kubelet.streams.channels import ByteStream, Channels, copy
 
 PROTOCOL = "portforward.k8s.io"
@@ -193,7 +193,7 @@ async def connect(namespace: str, port: int) -> PodPort:
 
 def _socket_within(namespace: str, family: int) -> socket.socket:
     """A socket belongs to the namespace that its thread was in when it was made."""
-    with netns.entered(namespace):
+    with namespaces.in_network(namespace):
         made = socket.socket(family, socket.SOCK_STREAM)
     made.setblocking(False)
     if made.fileno() > resource.getrlimit(resource.RLIMIT_NOFILE)[0] // 2:
