@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import base64
+import json
 import shlex
 import ssl
 import time
@@ -208,6 +209,17 @@ def test_nodes_come_back_as_after_a_restart_of_their_machines(first: Machine, ne
             pod(name, container("nc kubernetes.default 443 </dev/null"), nodeName=name, restartPolicy="OnFailure")
         )
         first.kubectl("wait", "--for=jsonpath={.status.phase}=Succeeded", f"pod/{name}", "--timeout=90s")
+
+
+def test_a_joined_node_follows_when_its_cluster_is_hardened(first: Machine, near: Machine) -> None:
+    def confines_pods() -> bool:
+        shown = json.loads(first.kubectl("get", "--raw", "/api/v1/nodes/near/proxy/configz").stdout)["kubeletconfig"]
+        return shown["seccompDefault"] and shown["podPidsLimit"] > 0
+
+    wait_for("it does not yet", lambda: not confines_pods())
+    first.up("--hardened")
+    wait_for("the node follows", confines_pods)
+    assert near.place.state.stat().st_mode & 0o777 == 0o700
 
 
 def test_removed_nodes_leave_nothing(first: Machine, far: Machine) -> None:

@@ -59,6 +59,7 @@ class Listeners:
         self._open = ExitStack()
         self._tasks: set[asyncio.Task[None]] = set()
         self._pending, self._connections = _Seats(), _Seats()
+        self._turn = asyncio.Lock()
 
     async def listen(self, addresses: Sequence[str], port: int) -> int:
         """Takes one port at all addresses, and returns it. Raises OSError."""
@@ -157,8 +158,10 @@ class Listeners:
             while not writer.is_closing():
                 async with asyncio.timeout(TCP_IDLE_SECONDS):
                     message = await reader.readexactly(int.from_bytes(await reader.readexactly(2)))
-                resolver, started = self._resolver(), self._world.monotonic()
-                found = resolver.answer(message, True, started)
+                async with self._turn:  # one answer in each round of the loop, however many connections want long ones
+                    await asyncio.sleep(0)
+                    resolver, started = self._resolver(), self._world.monotonic()
+                    found = resolver.answer(message, True, started)
                 if isinstance(found, Pending):
                     found = await self._forward(resolver, found, client)
                 if found is None or writer.is_closing():
@@ -167,7 +170,6 @@ class Listeners:
                 writer.write(len(packed).to_bytes(2) + packed)
                 async with asyncio.timeout(TCP_IDLE_SECONDS):
                     await writer.drain()
-                await asyncio.sleep(0)  # nothing above waits while the client has more to ask
         except (OSError, EOFError):
             pass
         finally:
