@@ -16,7 +16,10 @@ from collections.abc import Iterator
 from pathlib import Path
 
 from tests.support.harness import Cluster, Network, build_archives, new_cluster, run
+from tests.support.hosts import Host
 
+from navarch.cluster.config import url
+from navarch.cluster.kubeconfig import context_name
 from navarch.images import debian, recipes
 from navarch.images.archive import Image, write
 
@@ -88,6 +91,18 @@ def packages() -> Iterator[str]:
             yield from ("--volume", f"{os.path.realpath(path)}:{path}:ro")
 
 
+def neighbour(cluster: Cluster) -> Host:
+    """Makes a host beside the machine for the tests to run on: they take themselves for a client outside the cluster."""
+    machine, client = Host("machine", "/proc/self/ns/net"), Host("client")
+    machine.connect("neighbour", client, "eth0")
+    for prefix, length in (("198.51.100.", 24), ("2001:db8:2::", 64)):
+        machine.ip(f"address add {prefix}1/{length} dev neighbour")
+        client.ip(f"address add {prefix}2/{length} dev eth0", f"route add default via {prefix}1")
+    config = cluster.config
+    cluster.kubectl("config", "set-cluster", context_name(config), "--server", url(config.api_address, config.api_port))
+    return client
+
+
 def test(cluster: Cluster, made: Path, focus: str, skip: str) -> Path:
     """Runs the tests, with their output on ours; returns ginkgo's report."""
     report = made / "report.json"
@@ -96,7 +111,8 @@ def test(cluster: Cluster, made: Path, focus: str, skip: str) -> Path:
         f"--timeout={HOURS}h", "--no-color", "--silence-skips", "--json-report=report.json", f"--output-dir={made}", str(made / "programs/e2e.test"), "--",
         "--provider=skeleton", "--dump-logs-on-failure=false", f"--kubeconfig={cluster.kubeconfig}", f"--kubectl-path={made.parents[1]}/.venv/bin/kubectl",
     ]  # fmt: skip
-    subprocess.run(command, env=cluster.environment, check=False, timeout=HOURS * 3600)
+    with neighbour(cluster).entered():
+        subprocess.run(command, env=cluster.environment, check=False, timeout=HOURS * 3600)
     return report
 
 
