@@ -205,7 +205,7 @@ def configured(
         places.authority or (Path(authority) if authority else None),
         bool(given.pop("rotateCertificates", False)),
     )
-    return configuration.follow(given, config), found
+    return configuration.follow(given, replace(config, renews_client=found.renews)), found
 
 
 def _thresholds(text: str) -> dict[str, str]:

@@ -156,9 +156,7 @@ AS_IT_IS: Mapping[str, Any] = {
     "memorySwap": {"swapBehavior": "NoSwap"},
     "protectKernelDefaults": False,
     "registerNode": True,
-    "rotateCertificates": False,
     "runOnce": False,
-    "serverTLSBootstrap": False,
     "topologyManagerPolicy": "none",
     "topologyManagerScope": "container",
 }
@@ -195,8 +193,8 @@ def follow(given: Obj, config: KubeletConfig) -> KubeletConfig:
         elif name in FOLLOWED:
             attribute, convert = FOLLOWED[name]
             wanted[attribute] = _converted(name, value, convert)
-        elif name not in AS_IT_IS or not _says(value, AS_IT_IS[name]):
-            here = f"; here it is {AS_IT_IS[name]!r}" if name in AS_IT_IS else ""
+        elif name not in (fixed := _fixed(config)) or not _says(value, fixed[name]):
+            here = f"; here it is {fixed[name]!r}" if name in fixed else ""
             raise BadConfiguration(f"{name}: {value!r} is not supported{here}")
     if periods := _periods(given):
         wanted["shutdown"] = periods
@@ -255,10 +253,14 @@ def _says(given: Any, here: Any) -> bool:
     return given == here
 
 
+def _fixed(config: KubeletConfig) -> Mapping[str, Any]:
+    return {**AS_IT_IS, "rotateCertificates": config.renews_client, "serverTLSBootstrap": config.renews_serving}
+
+
 def configuration(config: KubeletConfig, socket: Path) -> Obj:
     """Returns what is in force."""
     return {
-        **AS_IT_IS,
+        **_fixed(config),
         "allowedUnsafeSysctls": list(config.allowed_unsafe_sysctls),
         "cgroupDriver": config.cgroups.driver,
         "cgroupRoot": config.cgroups.root or "/",

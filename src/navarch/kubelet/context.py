@@ -58,6 +58,9 @@ class KubeletConfig:
     cluster_domain: str = "cluster.local"
     resolv_conf: Path = Path("/etc/resolv.conf")
     port: int = 10250
+    renews_client: bool = False
+    renews_serving: bool = False
+    """Which of its certificates the kubelet renews, for /configz to tell."""
     health_port: int = 0
     health_address: str = "127.0.0.1"
     """Where /healthz answers whoever asks; 0: nowhere."""

@@ -66,6 +66,8 @@ def kubelet_config(node: NodeConfig, node_ips: tuple[str, ...]) -> KubeletConfig
         cluster_domain=node.spec.dns_domain,
         resolv_conf=layout.resolv_conf,
         port=layout.kubelet_port,
+        renews_client=True,
+        renews_serving=True,
         manifests=layout.state / "manifests",
         loaded_images=LoadedImages(layout),
         sandbox_image=runtime.PAUSE_IMAGE,
