@@ -6,7 +6,7 @@ from collections.abc import Iterator, Sequence
 from typing import Any, NamedTuple
 
 from navarch.api.objects import condition_of
-from navarch.client.resources import PERSISTENT_VOLUME_CLAIMS, STORAGE_CLASSES
+from navarch.client.resources import EVENTS, PERSISTENT_VOLUME_CLAIMS, STORAGE_CLASSES
 from navarch.machinery.types import Obj, key_of
 from navarch.why import engine
 from navarch.why.engine import Facts, Fetch, Finding
@@ -120,6 +120,17 @@ def _containers(subject: Subject) -> Iterator[Finding]:
                 yield Finding("ok", reason) if state.get("exitCode") == 0 else Finding("failed", reason, remedy)
 
 
+def _start(subject: Subject) -> Iterator[Finding]:
+    """The status of a pod that waits for a volume or its sandbox says only ContainerCreating; the kubelet's events say more."""
+    pod = subject.pod
+    sandbox = condition_of(pod.get("status") or {}, "PodReadyToStartContainers") or {}
+    if pod["spec"].get("nodeName") and pod["status"].get("phase") == "Pending" and sandbox.get("status") != "True":
+        selector = f"involvedObject.uid={pod['metadata']['uid']},type=Warning,reason!=FailedScheduling"
+        if events := subject.facts.list(EVENTS, key_of(pod).namespace, fieldSelector=selector):
+            last = max(events, key=lambda event: event.get("lastTimestamp") or "")
+            yield Finding("failed", f"{last['reason']}: {last['message']}")
+
+
 def _owners(subject: Subject) -> Iterator[Finding]:
     for owner in subject.owners:
         reason = f"{owner['kind']} {owner['name']}: {'; '.join(owner['reasons']) or 'nothing decided yet'}"
@@ -128,4 +139,4 @@ def _owners(subject: Subject) -> Iterator[Finding]:
         )
 
 
-CHECKS = {"node": _node, "claims": _claims, "containers": _containers, "owners": _owners}
+CHECKS = {"node": _node, "claims": _claims, "start": _start, "containers": _containers, "owners": _owners}
