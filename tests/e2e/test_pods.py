@@ -298,3 +298,10 @@ def test_a_token_that_the_api_server_takes(run: Run, cluster: Cluster, namespace
         user = json.load(answer)["status"]["userInfo"]
     assert user["username"] == f"system:serviceaccount:{namespace}:default"
     assert user["extra"]["authentication.kubernetes.io/pod-name"] == ["token"]
+
+
+def test_why_names_the_volume_that_a_pod_waits_for(cluster: Cluster, namespace: str, run: Run) -> None:
+    mounting = container(volumeMounts=[{"name": "v", "mountPath": "/v"}])
+    run(pod("waits", mounting, volumes=[{"name": "v", "configMap": {"name": "missing"}}]))
+    why = "why", "pod", "waits", "-n", namespace
+    wait_for("the reason", lambda: '"missing" not found' in cluster.navarch(*why, check=False).stdout)

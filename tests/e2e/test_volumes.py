@@ -254,10 +254,3 @@ def test_a_file_system_grows_with_its_device(
     claim = ("pvc", "data", "-n", namespace)
     wait_for("the claim has grown", lambda: cluster.get(*claim)["status"]["capacity"]["storage"] == "64Mi")
     assert megabytes() > 40
-
-
-def test_why_names_the_volume_that_a_pod_waits_for(cluster: Cluster, namespace: str, run: Run) -> None:
-    mounting = container(volumeMounts=[{"name": "v", "mountPath": "/v"}])
-    run(pod("waits", mounting, volumes=[{"name": "v", "configMap": {"name": "missing"}}]))
-    why = "why", "pod", "waits", "-n", namespace
-    wait_for("the reason", lambda: '"missing" not found' in cluster.navarch(*why, check=False).stdout)
