@@ -166,6 +166,8 @@ def test_what_somebody_removes_is_repaired(site: Site) -> None:
         assert_reaches(here, there)
         assert_reaches(here, (far.host, far.ips))
     assert_reaches(a.add_pod("later"), there)
+    a.host.ip("link set eth0 mtu 1380")
+    wait_for("new pods get a smaller MTU", lambda: '"mtu": 1330' in (a.config.cni_dir / cni.FILE).read_text())
 
 
 def test_traffic_outlives_the_process_and_nothing_outlives_removal(site: Site) -> None:

@@ -139,7 +139,7 @@ class PodNetwork:
             await self._world.sleep(ROUND_SECONDS)
             links = self._datapath.links
             tunnel = [link.number for name, link in links.items() if name == self._config.tunnel]
-            changed = monitor.changed([link.number for link in links.values() if link.addresses], tunnel)
+            changed = monitor.changed({link.number: link.mtu for link in links.values() if link.addresses}, tunnel)
             if not self._failure and (changed or not file.exists()):
                 self._sync_due.set()
             for address in self._liveness.next_round(echo.answered()):
