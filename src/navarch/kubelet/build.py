@@ -47,8 +47,8 @@ from navarch.kubelet.server import Extras, KubeletServer
 from navarch.kubelet.stats import Stats
 from navarch.kubelet.status_writer import StatusWriter
 from navarch.kubelet.user_namespaces import UserNamespaces
-from navarch.kubelet.volumes import VolumeManager
 from navarch.kubelet.volumes.images import ImageVolumes
+from navarch.kubelet.volumes.manager import VolumeManager
 from navarch.machinery.clock import World
 from navarch.machinery.types import Obj
 

@@ -29,7 +29,8 @@ from navarch.client.resources import (
 from navarch.kubelet.csi.registry import CSI_NODES, NODE_IDS, CsiRegistry
 from navarch.kubelet.csi.volumes import ATTACHMENTS, DRIVERS, CsiVolumes, attachment_name
 from navarch.kubelet.csi.wire import EXPAND, STAGE
-from navarch.kubelet.volumes import VolumeManager, mounting
+from navarch.kubelet.volumes import mounting
+from navarch.kubelet.volumes.manager import VolumeManager
 from navarch.kubelet.volumes.payload import VolumeError
 from navarch.machinery.clock import RealWorld
 from navarch.machinery.errors import StatusError

@@ -13,8 +13,9 @@ from tests.support.signing import GROUP, answer, condition, issued, request_of
 
 from navarch.client.http import HttpClient
 from navarch.cluster.certificates import Authority
-from navarch.kubelet.volumes import VolumeError, mounting
+from navarch.kubelet.volumes import mounting
 from navarch.kubelet.volumes.manager import VolumeManager
+from navarch.kubelet.volumes.payload import VolumeError
 from navarch.machinery.clock import RealWorld
 from navarch.machinery.errors import StatusError
 from navarch.testing import Cluster

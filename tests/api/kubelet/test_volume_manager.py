@@ -16,9 +16,10 @@ from tests.support.apiserver import api_server
 from navarch.client.interface import Client
 from navarch.client.resources import NAMESPACES, PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, PODS, SERVICE_ACCOUNTS
 from navarch.kubelet.env import ConfigError
-from navarch.kubelet.volumes import VolumeError, VolumeManager, mounting
+from navarch.kubelet.volumes import mounting
 from navarch.kubelet.volumes.empty_dir import memory_size
-from navarch.kubelet.volumes.manager import remove
+from navarch.kubelet.volumes.manager import VolumeManager, remove
+from navarch.kubelet.volumes.payload import VolumeError
 from navarch.machinery.clock import RealWorld
 
 pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="mounts and ownership need root")

@@ -10,9 +10,9 @@ from typing import Any
 import pytest
 
 from navarch.kubelet.env import ConfigError
-from navarch.kubelet.volumes import VolumeError, atomic, payload
+from navarch.kubelet.volumes import atomic, payload
 from navarch.kubelet.volumes.host_path import host_path
-from navarch.kubelet.volumes.payload import File
+from navarch.kubelet.volumes.payload import File, VolumeError
 from navarch.kubelet.volumes.submounts import container_mounts
 
 CONFIG = {"kind": "ConfigMap", "data": {"a": "1", "b": "2"}, "binaryData": {"c": base64.b64encode(b"\xff").decode()}}
