@@ -25,7 +25,7 @@ from navarch.node.layout import MachineLayout
 CAPABILITIES = {0: "CHOWN", 1: "DAC_OVERRIDE", 12: "NET_ADMIN", 13: "NET_RAW", 18: "SYS_CHROOT", 21: "SYS_ADMIN"}
 """Bit -> capability that containers cannot be made without."""
 CONTROLLERS = ("cpu", "memory", "pids")
-LEAST_KERNEL, LEAST_CONTAINERD = (5, 4), (1, 6)
+LEAST_KERNEL, LEAST_CONTAINERD = (5, 10), (1, 6)
 LEAST_BYTES, LEAST_SHARE = 500 << 20, 0.05
 """Free disk: what a start needs, and the share below which the kubelet evicts pods."""
 LEAST_MEMORY = 900 << 20
@@ -100,7 +100,7 @@ def _packages(machine: Machine) -> Iterator[Finding]:
 def _versions(machine: Machine) -> Iterator[Finding]:
     if _numbers(machine.kernel) < LEAST_KERNEL:
         yield Finding(
-            f"the kernel is {machine.kernel}; a node needs 5.4 or newer", "upgrade the system, and restart it"
+            f"the kernel is {machine.kernel}; a node needs 5.10 or newer", "upgrade the system, and restart it"
         )
     if machine.containerd and _numbers(machine.containerd) < LEAST_CONTAINERD:
         yield Finding(f"containerd is {machine.containerd}; a node needs 1.6 or newer", "apt-get install containerd")
