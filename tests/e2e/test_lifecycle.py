@@ -83,16 +83,7 @@ def test_two_clusters_do_not_meet(cluster: Cluster, beside: Cluster) -> None:
 
 def test_two_clusters_want_one_node_port(cluster: Cluster, beside: Cluster, network: Network) -> None:
     """Who came first keeps it, and the other's Service says why it is not reached there."""
-    address = wait_for("its pod", lambda: beside.get("pod", "here")["status"].get("podIP"))
     port = {"port": 80, "targetPort": 80, "nodePort": 30123}
-    piece = {
-        "apiVersion": "discovery.k8s.io/v1",
-        "kind": "EndpointSlice",
-        "metadata": {"name": "wanted", "labels": {"kubernetes.io/service-name": "wanted"}},
-        "addressType": "IPv4",
-        "endpoints": [{"addresses": [address]}],
-        "ports": [{"name": "", "port": 80}],
-    }
     service = {"apiVersion": "v1", "kind": "Service", "metadata": {"name": "wanted"}}
 
     def holders() -> list[str]:
@@ -100,7 +91,7 @@ def test_two_clusters_want_one_node_port(cluster: Cluster, beside: Cluster, netw
         return [t for t in tables if "30123" in run("nft", "list", "map", "ip", t, "node-ports").stdout]
 
     for each in (cluster, beside):
-        each.apply({**service, "spec": {"type": "NodePort", "ports": [port]}}, piece)
+        each.apply({**service, "spec": {"type": "NodePort", "ports": [port]}})
         wait_for("the first has the port", lambda: holders() == [cluster.config.layout.table])
     told = wait_for(
         "the second says so", lambda: beside.get("events", "--field-selector=reason=NodePortInUse")["items"]
