@@ -54,11 +54,11 @@ class Case:
             self._server.sendto(*self._server.recvfrom(1))
 
     def send(self) -> None:
-        started = time.perf_counter_ns()
+        started = time.thread_time_ns()
         for _ in range(PACKETS):
             self._client.send(b"?")
             self._server.recv(1)
-        self.nanoseconds.append((time.perf_counter_ns() - started) / PACKETS)
+        self.nanoseconds.append((time.thread_time_ns() - started) / PACKETS)
 
 
 def measure() -> None:

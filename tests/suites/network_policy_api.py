@@ -56,12 +56,12 @@ def adaptation(image: str) -> list[Obj]:
 
 def summary(output: str) -> tuple[str, bool]:
     """Returns the results in Markdown, and whether all passed that this kernel can run."""
-    logs = dict(re.findall(r"^=== RUN +(\S+)\n(.*?)(?=^=== |^--- )", output, re.M | re.S))
+    logs = dict(re.findall(r"^=== RUN +(\S+)\n(.*?)(?=^=== RUN|^--- )", output, re.M | re.S))
     tests = defaultdict[str, Counter[str]](Counter)
     for result, step, test in re.findall(r"--- (PASS|FAIL): (TestConformance/([^/ ]+)\S*)", output):
         if step.count("/") > 1 or (result == "FAIL" and f"--- FAIL: {step}/" not in output):
             log = logs.get(step, "")
-            for_sctp = log.count("Error Trace:") == 1 and "protocol not supported" in log
+            for_sctp = log.count("Error Trace:") == 1 and "protocol not supported" in log.rpartition("Expected")[2]
             tests[test]["SCTP" if result == "FAIL" and for_sctp else result] += 1
     whole = sum(set(steps) == {"PASS"} for steps in tests.values())
     lines = [f"{whole} of {len(tests)} passed in all their steps.", ""]
@@ -89,7 +89,7 @@ def main() -> None:
                     print(line, end="", flush=True)
                     output += line
         finally:
-            cluster.navarch("down", check=False)
+            cluster.navarch("down", check=False, timeout=600)
     text, passed = summary(output)
     print(text)
     Path(os.environ["RESULT"]).write_text(text)
