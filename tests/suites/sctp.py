@@ -84,7 +84,7 @@ def associations(cluster: Cluster) -> None:
 def upstream(cluster: Cluster, focus: str) -> bool:
     report = cluster.directory / "report.json"
     run(
-        str(MADE / "programs/e2e.test"), f"--ginkgo.focus={focus}", f"--ginkgo.json-report={report}", "--provider=skeleton",
+        str(MADE / "programs/e2e.test"), f"--ginkgo.focus={focus}", f"--ginkgo.json-report={report}", "--provider=skeleton", "--num-nodes=3",
         f"--kubeconfig={cluster.kubeconfig}", f"--kubectl-path={BIN}/kubectl", "--dump-logs-on-failure=false", check=False,
     )  # fmt: skip
     text, passed = summary(report)

@@ -25,7 +25,15 @@ from navarch.images.archive import Image, write
 
 HERE = Path(__file__).parent
 CONFORMANCE = r"\[Conformance\]"
-STAGES = {"ipc-utils": "tools", "glibc-dns-testing": "tools", "perl": "tools", "busybox": "", "nginx": "", "pause": ""}
+STAGES = {
+    "distroless-iptables": "tools",
+    "ipc-utils": "tools",
+    "glibc-dns-testing": "tools",
+    "perl": "tools",
+    "busybox": "",
+    "nginx": "",
+    "pause": "",
+}
 """Image -> its stage in the Containerfile where that has another name; none where the cluster can build the image itself."""
 PROCESSES = int(os.environ.get("NAVARCH_SUITE_PROCESSES", "8"))
 """So many tests run at once. Most of their time is waiting."""
@@ -109,7 +117,7 @@ def test(cluster: Cluster, made: Path, focus: str, skip: str) -> Path:
     command = [
         str(made / "programs/ginkgo"), f"--procs={PROCESSES}", f"--focus={focus}", *([f"--skip={skip}"] if skip else []),
         f"--timeout={HOURS}h", "--no-color", "--silence-skips", "--json-report=report.json", f"--output-dir={made}", str(made / "programs/e2e.test"), "--",
-        "--provider=skeleton", "--dump-logs-on-failure=false", f"--kubeconfig={cluster.kubeconfig}", f"--kubectl-path={made.parents[1]}/.venv/bin/kubectl",
+        "--provider=skeleton", "--num-nodes=3", "--dump-logs-on-failure=false", f"--kubeconfig={cluster.kubeconfig}", f"--kubectl-path={made.parents[1]}/.venv/bin/kubectl",
     ]  # fmt: skip
     with neighbour(cluster).entered():
         subprocess.run(command, env=cluster.environment, check=False, timeout=HOURS * 3600)
@@ -144,6 +152,8 @@ def main() -> None:
         cluster = new_cluster("conformance", Path(directory), archives)
         try:
             cluster.up("--nodes", "3")
+            for node in cluster.config.nodes:
+                cluster.kubectl("label", "node", node.name, f"topology.kubernetes.io/zone=zone-{node.layout.number}")
             for path in prepared:
                 cluster.navarch("image", "load", str(path), timeout=600)
             text, passed = summary(test(cluster, made, focus or CONFORMANCE, skip))
