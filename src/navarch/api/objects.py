@@ -1,10 +1,11 @@
-"""Questions that everybody asks of objects: their metadata, owners, conditions, and how a pod is. All pure."""
+"""Questions that everybody asks of objects: their metadata, owners, conditions, and how a pod or a node is. All pure."""
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 
 from navarch.machinery.clock import parse_time, rfc3339
+from navarch.machinery.trees import get
 from navarch.machinery.types import Obj
 
 # -- metadata
@@ -170,3 +171,22 @@ def available_in(pod: Obj, min_ready_seconds: int, now: float) -> float | None:
         return 0.0
     since = ready_since(pod)
     return max(0.0, since + min_ready_seconds - now) if since else None
+
+
+def pod_ips(pod: Obj) -> list[str]:
+    """Returns the addresses that a pod holds: none once it has ended, though its status still names them."""
+    listed = () if is_terminal(pod) else get(pod, "status", "podIPs") or ()
+    return [each["ip"] for each in listed if each.get("ip")]
+
+
+# -- nodes
+
+
+def node_addresses(node: Obj, kind: str = "") -> list[str]:
+    """Returns a node's addresses and host names: all, or those of one type, such as `InternalIP`."""
+    listed = get(node, "status", "addresses") or ()
+    return [each.get("address", "") for each in listed if kind in ("", each.get("type"))]
+
+
+def has_taint(node: Obj, key: str) -> bool:
+    return any(taint["key"] == key for taint in get(node, "spec", "taints") or ())

@@ -30,11 +30,7 @@ def ingress_ips(service: Obj) -> list[str]:
 def takes_traffic(node: Obj) -> bool:
     """Whether load balancers may lead to the node. Its health is theirs to check."""
     excluded = objects.labels_of(node).get(EXCLUDED, "false").lower() not in ("false", "f", "0")
-    return not (excluded or objects.is_deleting(node) or has_taint(node, TO_BE_DELETED))
-
-
-def has_taint(node: Obj, key: str) -> bool:
-    return any(taint["key"] == key for taint in node["spec"].get("taints") or ())
+    return not (excluded or objects.is_deleting(node) or objects.has_taint(node, TO_BE_DELETED))
 
 
 def addresses_of(node: Obj) -> list[Obj]:

@@ -10,7 +10,7 @@ from navarch.api import objects
 from navarch.api.well_known import REGION, ZONE
 from navarch.client.interface import Client
 from navarch.client.resources import NODES
-from navarch.cloud.balanced import addresses_of, has_taint
+from navarch.cloud.balanced import addresses_of
 from navarch.cloud.provider import Instance, Instances
 from navarch.controlloop.plan import Action, Caches, Delete, EventOnResult, Plan, RecordEvent, Update, Watch
 from navarch.machinery.types import Key, Obj, key_of
@@ -58,7 +58,7 @@ class CloudNodeController(_InstanceController):
         actions: list[Action] = []
         if instance.addresses and (addresses := _addresses(node, instance, provided)) != addresses_of(node):
             actions.append(Update(NODES, {**node, "status": {**node["status"], "addresses": addresses}}, "status"))
-        if has_taint(node, UNINITIALIZED):
+        if objects.has_taint(node, UNINITIALIZED):
             actions.append(Update(NODES, _initialized(node, instance)))
             actions.append(RecordEvent(node, "Normal", "Synced", "Node synced successfully"))
         return Plan(actions, requeue_after=ADDRESS_SECONDS, reasons=[f"its machine is {instance.provider_id}"])
@@ -113,7 +113,7 @@ class CloudNodeLifecycleController(_InstanceController):
 
 
 def _shutdown_taint(node: Obj, *, present: bool) -> list[Action]:
-    if has_taint(node, SHUTDOWN) == present:
+    if objects.has_taint(node, SHUTDOWN) == present:
         return []
     return [Update(NODES, {**node, "spec": _with_taint(node["spec"], SHUTDOWN, present=present)})]
 

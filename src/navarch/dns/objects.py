@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 
+from navarch.api.objects import pod_ips
 from navarch.client.backends import Backends
 from navarch.client.informer import InformerFactory
 from navarch.client.resources import NAMESPACES, PODS
@@ -29,7 +30,7 @@ class WatchedObjects:
     def watch_pods(self) -> None:
         """Makes `has_pod` work. Few clusters need it, and pods are many."""
         if (pods := self._factory[PODS]) not in self.informers:
-            pods.add_index(INDEX, _pod_ips)
+            pods.add_index(INDEX, pod_ips)
             pods.add_handler(lambda old, new: self._handler())
             self.informers.append(pods)
 
@@ -66,8 +67,3 @@ def _cluster_ips(service: Obj) -> list[str]:
     spec = service["spec"]
     found = spec.get("clusterIPs") or [spec.get("clusterIP")]
     return [address for address in found if address and address != "None"]
-
-
-def _pod_ips(pod: Obj) -> list[str]:
-    status = pod.get("status") or {}
-    return [] if status.get("phase") in ("Succeeded", "Failed") else [each["ip"] for each in status.get("podIPs") or ()]

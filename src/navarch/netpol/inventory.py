@@ -62,14 +62,13 @@ class Node(NamedTuple):
 
 def pod_of(obj: Obj) -> Pod:
     """Reads a pod. It has no address of its own on the host's network, and none any more once it has ended."""
-    meta, spec, status = obj["metadata"], obj["spec"], obj.get("status", {})
-    listed: Sequence[Obj] = () if spec.get("hostNetwork") or objects.is_terminal(obj) else status.get("podIPs") or ()
+    meta, spec = obj["metadata"], obj["spec"]
     sidecars = [each for each in spec.get("initContainers") or () if each.get("restartPolicy") == "Always"]
     ports = [port for container in (*spec["containers"], *sidecars) for port in container.get("ports") or ()]
     return Pod(
         meta["namespace"],
         objects.labels_of(obj),
-        numbers_of(each.get("ip", "") for each in listed),
+        () if spec.get("hostNetwork") else numbers_of(objects.pod_ips(obj)),
         tuple((port.get("protocol", "TCP"), port["name"], port["containerPort"]) for port in ports if port.get("name")),
         spec.get("nodeName", ""),
         (not objects.is_deleting(obj), meta.get("creationTimestamp") or ""),
@@ -80,7 +79,7 @@ def node_of(obj: Obj) -> Node:
     ranges = map(_interval, filter(None, map(parse_cidr, obj.get("spec", {}).get("podCIDRs") or ())))
     return Node(
         objects.labels_of(obj),
-        numbers_of(each.get("address", "") for each in obj.get("status", {}).get("addresses") or ()),
+        numbers_of(objects.node_addresses(obj)),
         tuple((first + 2, last - 2) for first, last in ranges if last - first > 3),
     )
 

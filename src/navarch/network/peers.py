@@ -10,6 +10,7 @@ from typing import NamedTuple
 
 import orjson
 
+from navarch.api.objects import node_addresses
 from navarch.api.well_known import POD_NETWORK
 from navarch.machinery.trees import get
 from navarch.machinery.types import Obj
@@ -69,11 +70,11 @@ class Published(NamedTuple):
 
 
 def published(node: Obj) -> Published:
-    metadata, addresses = node["metadata"], get(node, "status", "addresses") or ()
+    metadata = node["metadata"]
     return Published(
         metadata.get("creationTimestamp", ""),
         metadata["name"],
-        tuple(each.get("address", "") for each in addresses if each.get("type") == "InternalIP"),
+        tuple(node_addresses(node, "InternalIP")),
         tuple(get(node, "spec", "podCIDRs") or ()),
         get(metadata, "annotations", ANNOTATION) or "",
     )

@@ -14,12 +14,12 @@ from typing import Any, NamedTuple
 
 import orjson
 
+from navarch.api.objects import has_taint, is_deleting
 from navarch.client.backends import endpoints
 from navarch.http.messages import Request, Response
 from navarch.http.server import Limits, Server, serve
 from navarch.machinery.clock import World, parse_time
 from navarch.machinery.metrics import Counter, Histogram, Metrics, add_process
-from navarch.machinery.trees import get
 from navarch.machinery.types import Key, Obj
 from navarch.proxy.services import is_ours
 
@@ -107,9 +107,7 @@ class Health:
 
 def eligible(node: Obj | None) -> bool:
     """Whether load balancers may send to the node: not while it is being deleted."""
-    if node is None or node["metadata"].get("deletionTimestamp"):
-        return False
-    return all(taint.get("key") != TO_BE_DELETED for taint in get(node, "spec", "taints", default=[]))
+    return not (node is None or is_deleting(node) or has_taint(node, TO_BE_DELETED))
 
 
 class HealthServers:

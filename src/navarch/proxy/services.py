@@ -11,7 +11,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from enum import IntEnum
 from typing import NamedTuple
 
-from navarch.api.objects import is_terminal
+from navarch.api.objects import pod_ips
 from navarch.api.well_known import HEADLESS, SERVICE_PROXY_NAME
 from navarch.client import backends
 from navarch.client.backends import ServicePort
@@ -205,8 +205,8 @@ def _near(ready: Sequence[backends.Endpoint], node: NodeView) -> Sequence[backen
 
 def host_ports(pod: Obj, family: Family) -> list[Port]:
     """Returns the host ports of a running pod. Those without an address answer on IPv4's loopback address too."""
-    addresses = _addresses((each["ip"] for each in get(pod, "status", "podIPs", default=[])), family)
-    if not addresses or pod["spec"].get("hostNetwork") or is_terminal(pod):
+    addresses = _addresses(pod_ips(pod), family)
+    if not addresses or pod["spec"].get("hostNetwork"):
         return []
     everywhere = ("", "127.0.0.1") if family == IPV4 else ("",)
     containers = [*(pod["spec"].get("initContainers") or ()), *pod["spec"]["containers"]]

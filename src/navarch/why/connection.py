@@ -6,7 +6,7 @@ from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from ipaddress import ip_address, ip_network
 
-from navarch.api.objects import condition_of, is_ready, is_terminal, phase_of
+from navarch.api.objects import condition_of, is_ready, is_terminal, phase_of, pod_ips
 from navarch.apiserver.outbound.reachability import is_real
 from navarch.client.resources import NAMESPACES, NODES, PODS, SERVICE_CIDRS, SERVICES
 from navarch.controllers.endpoints.backends import target_port
@@ -14,7 +14,7 @@ from navarch.machinery.types import Obj, key_of
 from navarch.proxy.services import is_ours
 from navarch.why import engine, names, policy
 from navarch.why.engine import Facts, Fetch, Finding, Unknown
-from navarch.why.trace import MAX_DESTINATIONS, Destination, Target, Trace, pod_ips, same_family
+from navarch.why.trace import MAX_DESTINATIONS, Destination, Target, Trace, same_family
 
 
 def explain(source: Obj, target: Target, fetch: Fetch) -> list[Finding]:

@@ -7,12 +7,11 @@ from contextlib import suppress
 from functools import cached_property
 from typing import Literal, NamedTuple
 
-from navarch.api.objects import is_terminal, labels_of
+from navarch.api.objects import labels_of, node_addresses, pod_ips
 from navarch.api.well_known import ZONE
 from navarch.client import backends
 from navarch.client.resources import EVENTS, NODES, PODS, SERVICES
 from navarch.dns import wire
-from navarch.machinery.trees import get
 from navarch.machinery.types import Obj, key_of
 from navarch.proxy import services
 from navarch.why import names
@@ -53,10 +52,6 @@ def parse_target(text: str, protocol: str) -> Target:
             return Target("name", name, int(port), protocol)
         case _:
             raise ValueError(f"{text} is none of SERVICE:PORT, pod/NAME:PORT and ADDRESS:PORT")
-
-
-def pod_ips(pod: Obj) -> list[str]:
-    return [] if is_terminal(pod) else [each["ip"] for each in get(pod, "status", "podIPs", default=[])]
 
 
 def same_family(one: str, other: str) -> bool:
@@ -130,8 +125,7 @@ class Trace:
         return None
 
     def _is_node(self, address: str) -> bool:
-        listed = (each for node in self.facts.list(NODES) for each in get(node, "status", "addresses", default=[]))
-        return any(each["address"] == address for each in listed)
+        return any(address in node_addresses(node) for node in self.facts.list(NODES))
 
     @cached_property
     def _view(self) -> services.NodeView:

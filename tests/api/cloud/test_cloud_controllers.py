@@ -9,11 +9,11 @@ import pytest
 from tests.support.cloud import balanced, cloud, node, stored
 from tests.support.hollow import hears
 
-from navarch.api.objects import condition_of
+from navarch.api.objects import condition_of, has_taint
 from navarch.api.well_known import LOAD_BALANCER_CLEANUP, ZONE
 from navarch.apiserver.server import ApiServer
 from navarch.client.resources import NODES, SERVICES
-from navarch.cloud.balanced import EXCLUDED, has_taint, ingress_of
+from navarch.cloud.balanced import EXCLUDED, ingress_of
 from navarch.cloud.nodes import PROVIDED_IPS, SHUTDOWN, UNINITIALIZED
 from navarch.cloud.provider import Instance, LoadBalancer, Route
 from navarch.machinery.types import GroupResource, Obj, key_of

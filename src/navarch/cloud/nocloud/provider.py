@@ -8,9 +8,10 @@ from __future__ import annotations
 from collections.abc import Awaitable, Callable, Collection, Iterable, Sequence
 from dataclasses import dataclass
 
+from navarch.api.objects import node_addresses
 from navarch.client.informer import InformerFactory
 from navarch.client.resources import NODES, SERVICES
-from navarch.cloud.balanced import addresses_of, ingress_ips
+from navarch.cloud.balanced import ingress_ips
 from navarch.cloud.nocloud.allocation import NoAddressError, choose, ports_of
 from navarch.cloud.nocloud.machine_ports import MachinePorts
 from navarch.cloud.nocloud.pool import Pool
@@ -93,7 +94,7 @@ class NoCloud:
         if not self._machine or any(port.number == SSH or port.number in reserved for port in ports):
             return
         node = next((each for each in nodes if key_of(each).name == self._machine.node_name), {})
-        for address in (each["address"] for each in addresses_of(node) if each["type"] == "InternalIP"):
+        for address in node_addresses(node, "InternalIP"):
             others = (*self._users(address, key), *self._services.by_index("external-ip", address))
             if ip_family(address) in service["spec"]["ipFamilies"] and not any(ports & ports_of(o) for o in others):
                 yield address
@@ -104,4 +105,4 @@ def _external_ips(service: Obj) -> Iterable[str]:
 
 
 def _node_addresses(node: Obj) -> Iterable[str]:
-    return {each["address"] for each in addresses_of(node)}
+    return set(node_addresses(node))

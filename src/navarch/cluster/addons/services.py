@@ -14,6 +14,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, NamedTuple
 
+from navarch.api.objects import node_addresses
 from navarch.api.well_known import SERVICE_NAME
 from navarch.client.backends import endpoints
 from navarch.client.interface import Resource
@@ -108,9 +109,7 @@ def server_of(node: Obj | None) -> Server | None:
     index = get(node or {}, "metadata", "annotations", INDEX, default="")
     if node is None or not index:
         return None
-    addresses = [
-        each["address"] for each in get(node, "status", "addresses", default=[]) if each["type"] == "InternalIP"
-    ]
+    addresses = node_addresses(node, "InternalIP")
     try:
         found = Server(node["metadata"]["name"], addresses[0], MachineLayout(index=int(index)))
         fits = found.layout.index in range(MAX_CLUSTERS) and not ipaddress.ip_address(found.address).is_loopback

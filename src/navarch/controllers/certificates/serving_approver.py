@@ -12,10 +12,10 @@ from dataclasses import dataclass
 
 from navarch.api.certificates import requests
 from navarch.api.certificates.certificatesigningrequest import DENIED, decoded
+from navarch.api.objects import node_addresses
 from navarch.client.resources import CERTIFICATE_REQUESTS, NODES
 from navarch.controllers.certificates.approver import approval, is_judged, request_keys
 from navarch.controlloop.plan import Caches, Plan, Watch
-from navarch.machinery.trees import get
 from navarch.machinery.types import Key, Obj
 
 
@@ -76,10 +76,10 @@ def objection(observed: Observed) -> str:
     if node == reserved.node:
         return ""
     holders = {
-        each["address"]: f"node {other['metadata']['name']}"
+        address: f"node {other['metadata']['name']}"
         for other in observed.nodes
-        for each in get(other, "status", "addresses", default=[])
-        if other["metadata"]["name"] != node and each["type"] == "InternalIP"
+        for address in node_addresses(other, "InternalIP")
+        if other["metadata"]["name"] != node
     } | dict.fromkeys(reserved.names, "the API server")
     if taken := next((each for each in (*names, *addresses) if each in holders), ""):
         return f"{taken} belongs to {holders[taken]}"

@@ -67,7 +67,7 @@ class PodGcController:
             self._missing.setdefault(name, self._world.monotonic())
         else:
             self._missing.pop(name, None)
-            if not _has_taint(new, OUT_OF_SERVICE):
+            if not objects.has_taint(new, OUT_OF_SERVICE):
                 return ()
         return [key_of(pod) for pod in caches[PODS].by_index(POD_NODE, name)]
 
@@ -116,7 +116,7 @@ class PodGcController:
                 return Plan(requeue_after=wait, reasons=[f"node {name} is gone: looked at again in {wait:.0f} s"])
             return Plan(end(pod, now, orphaned=True), reasons=[f"node {name} no longer exists"])
         node = observed.node
-        dead = node is not None and not objects.is_ready(node) and _has_taint(node, OUT_OF_SERVICE)
+        dead = node is not None and not objects.is_ready(node) and objects.has_taint(node, OUT_OF_SERVICE)
         if dead and objects.is_deleting(pod):
             return Plan(end(pod, now), reasons=[f"being deleted, and node {name} is out of service"])
         return Plan()
@@ -146,10 +146,6 @@ def end(pod: Obj, now: float, orphaned: bool = False) -> list[Action]:
 
 def _terminal(pod: Obj) -> Iterable[str]:
     return ("true",) if objects.is_terminal(pod) else ()
-
-
-def _has_taint(node: Obj, key: str) -> bool:
-    return any(taint["key"] == key for taint in (node.get("spec") or {}).get("taints") or ())
 
 
 def _is_evicted(pod: Obj) -> bool:
