@@ -14,11 +14,15 @@ POD_NETWORK = "navarch.io/pod-network"
 NOT_READY, UNREACHABLE = "node.kubernetes.io/not-ready", "node.kubernetes.io/unreachable"
 UNSCHEDULABLE = "node.kubernetes.io/unschedulable"
 OUT_OF_SERVICE = "node.kubernetes.io/out-of-service"
+TO_BE_DELETED = "ToBeDeletedByClusterAutoscaler"
 
 # -- services
 
 SERVICE_NAME = "kubernetes.io/service-name"
 """An EndpointSlice's Service."""
+SKIP_MIRROR = "endpointslice.kubernetes.io/skip-mirror"
+TRIGGER_TIME = "endpoints.kubernetes.io/last-change-trigger-time"
+SOURCE_RANGES = "service.beta.kubernetes.io/load-balancer-source-ranges"
 HEADLESS = "service.kubernetes.io/headless"
 SERVICE_PROXY_NAME = "service.kubernetes.io/service-proxy-name"
 """Names the proxy that is to serve a Service, where it is not the usual one."""

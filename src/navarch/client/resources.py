@@ -40,6 +40,10 @@ IP_ADDRESSES = Resource("networking.k8s.io", "v1", "ipaddresses", namespaced=Fal
 DISRUPTION_BUDGETS = Resource("policy", "v1", "poddisruptionbudgets")
 STORAGE_CLASSES = Resource("storage.k8s.io", "v1", "storageclasses", namespaced=False)
 RESOURCE_QUOTAS = Resource("", "v1", "resourcequotas")
+CLUSTER_ROLES = Resource("rbac.authorization.k8s.io", "v1", "clusterroles", namespaced=False)
+CLUSTER_ROLE_BINDINGS = Resource("rbac.authorization.k8s.io", "v1", "clusterrolebindings", namespaced=False)
+ROLES = Resource("rbac.authorization.k8s.io", "v1", "roles")
+ROLE_BINDINGS = Resource("rbac.authorization.k8s.io", "v1", "rolebindings")
 NETWORK_POLICIES = Resource("networking.k8s.io", "v1", "networkpolicies")
 CLUSTER_NETWORK_POLICIES = Resource("policy.networking.k8s.io", "v1alpha2", "clusternetworkpolicies", namespaced=False)
 

@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 from navarch.api import objects
+from navarch.api.well_known import TO_BE_DELETED
 from navarch.machinery.trees import get
 from navarch.machinery.types import Obj
 
 EXCLUDED = "node.kubernetes.io/exclude-from-external-load-balancers"
-TO_BE_DELETED = "ToBeDeletedByClusterAutoscaler"
 
 
 def wants_load_balancer(service: Obj) -> bool:

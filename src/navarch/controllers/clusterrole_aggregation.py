@@ -7,12 +7,10 @@ from dataclasses import dataclass
 from typing import Any
 
 from navarch.api import objects
-from navarch.client.interface import Resource
+from navarch.client.resources import CLUSTER_ROLES
 from navarch.controllers import writes
 from navarch.controlloop.plan import Caches, Patch, Plan, Watch
 from navarch.machinery.types import Key, Obj, key_of
-
-CLUSTER_ROLES = Resource("rbac.authorization.k8s.io", "v1", "clusterroles", namespaced=False)
 
 
 @dataclass(frozen=True, slots=True)

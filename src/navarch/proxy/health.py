@@ -15,6 +15,7 @@ from typing import Any, NamedTuple
 import orjson
 
 from navarch.api.objects import has_taint, is_deleting
+from navarch.api.well_known import TO_BE_DELETED
 from navarch.client.backends import endpoints
 from navarch.http.messages import Request, Response
 from navarch.http.server import Limits, Server, serve
@@ -27,7 +28,6 @@ log = logging.getLogger(__name__)
 
 LATE_SECONDS = 60.0
 """A change that is not in the kernel after this time: the proxy is not well (twice upstream's sync period)."""
-TO_BE_DELETED = "ToBeDeletedByClusterAutoscaler"
 NO_SNIFF = ("X-Content-Type-Options", "nosniff")
 LIMITS = Limits(connections=100, body_bytes=1024)
 PROGRAMMING = [0.25, 0.5, *range(1, 60), *range(60, 305, 5)]

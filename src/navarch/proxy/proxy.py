@@ -11,7 +11,7 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from typing import NamedTuple, TypeVar
 
-from navarch.api.well_known import ZONE
+from navarch.api.well_known import TRIGGER_TIME, ZONE
 from navarch.client import resources
 from navarch.client.backends import Backends, gateway_of, service_of
 from navarch.client.counted import RequestCounts, counted
@@ -33,7 +33,6 @@ from navarch.proxy.table import Table
 log = logging.getLogger(__name__)
 T = TypeVar("T")
 
-TRIGGER = "endpoints.kubernetes.io/last-change-trigger-time"
 MAX_TRIGGERS = 10_000
 RETRY_SECONDS = 1.0
 CHECK_SECONDS = 10.0
@@ -169,7 +168,7 @@ class Proxy:
         self._wake()
 
     def _slice_changed(self, old: Obj | None, new: Obj | None) -> None:
-        before, trigger = (get(piece or {}, "metadata", "annotations", TRIGGER) for piece in (old, new))
+        before, trigger = (get(piece or {}, "metadata", "annotations", TRIGGER_TIME) for piece in (old, new))
         if trigger and trigger != before:
             self._triggers.append(trigger)
 

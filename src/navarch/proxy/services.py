@@ -12,14 +12,13 @@ from enum import IntEnum
 from typing import NamedTuple
 
 from navarch.api.objects import pod_ips
-from navarch.api.well_known import HEADLESS, SERVICE_PROXY_NAME
+from navarch.api.well_known import HEADLESS, SERVICE_PROXY_NAME, SOURCE_RANGES
 from navarch.client import backends
 from navarch.client.backends import ServicePort
 from navarch.machinery.names import parse_cidr, parse_ip
 from navarch.machinery.trees import get
 from navarch.machinery.types import Obj
 
-SOURCE_RANGES = "service.beta.kubernetes.io/load-balancer-source-ranges"
 MAX_ENDPOINTS = 0x7000
 """Of one port, so that their indexes fit into the packet mark. Further ones get no traffic."""
 

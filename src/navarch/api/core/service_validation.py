@@ -6,6 +6,7 @@ from collections.abc import Sequence
 
 from navarch.api.meta import validate_labels
 from navarch.api.podspec import checks
+from navarch.api.well_known import SOURCE_RANGES
 from navarch.machinery import names
 from navarch.machinery.errors import FieldErrors
 from navarch.machinery.types import Obj
@@ -16,7 +17,6 @@ POLICIES = ("Cluster", "Local")
 DISTRIBUTIONS = ("PreferClose", "PreferSameNode", "PreferSameZone")
 MAX_AFFINITY_SECONDS = 86400
 HINTS, MODE = "service.kubernetes.io/topology-aware-hints", "service.kubernetes.io/topology-mode"
-SOURCE_RANGES = "service.beta.kubernetes.io/load-balancer-source-ranges"
 ONLY_BALANCED = "may only be used when `type` is 'LoadBalancer'"
 NOT_EXTERNAL = "may not be set for ExternalName services"
 SET_ONCE = "may not change once set"

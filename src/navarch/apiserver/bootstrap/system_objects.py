@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import ipaddress
 
-from navarch.api.well_known import SERVICE_NAME
+from navarch.api.well_known import SERVICE_NAME, SKIP_MIRROR
 from navarch.apiserver.admission.pods import SYSTEM_CLASSES
 from navarch.apiserver.auth.policy import completed, defaults
 from navarch.apiserver.bootstrap import apiservices, client_ca, flowcontrol
@@ -140,7 +140,7 @@ async def _kubernetes_service(core: Core, client: Client, address: str) -> None:
         client,
         ENDPOINTS,
         {
-            "metadata": {"name": KUBERNETES, "labels": {"endpointslice.kubernetes.io/skip-mirror": "true"}},
+            "metadata": {"name": KUBERNETES, "labels": {SKIP_MIRROR: "true"}},
             "subsets": [{"addresses": [{"ip": address}], "ports": [port]}],
         },
         "subsets",

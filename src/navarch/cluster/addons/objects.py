@@ -9,7 +9,15 @@ from contextlib import suppress
 
 from navarch.api.well_known import JOINING_NODES, LOCAL_PROVISIONER
 from navarch.client.interface import Client, Resource
-from navarch.client.resources import CONFIG_MAPS, CUSTOM_RESOURCE_DEFINITIONS, STORAGE_CLASSES
+from navarch.client.resources import (
+    CLUSTER_ROLE_BINDINGS,
+    CLUSTER_ROLES,
+    CONFIG_MAPS,
+    CUSTOM_RESOURCE_DEFINITIONS,
+    ROLE_BINDINGS,
+    ROLES,
+    STORAGE_CLASSES,
+)
 from navarch.cluster.pki import ADMINISTRATORS, KUBELET_CLIENT
 from navarch.dns import corefile
 from navarch.host import config_file
@@ -22,9 +30,6 @@ from navarch.node.spec import CONFIG_MAP, CONFIG_MAP_FIELD, ClusterSpec
 log = logging.getLogger(__name__)
 
 RBAC = "rbac.authorization.k8s.io"
-CLUSTER_ROLES = Resource(RBAC, "v1", "clusterroles", namespaced=False)
-CLUSTER_ROLE_BINDINGS = Resource(RBAC, "v1", "clusterrolebindings", namespaced=False)
-ROLES, ROLE_BINDINGS = Resource(RBAC, "v1", "roles"), Resource(RBAC, "v1", "rolebindings")
 NODE_NETWORK, LOCAL_VOLUMES, NODE_CONFIG = "navarch:node-network", "navarch:local-volumes", "navarch:node-config"
 ADDON_MANAGER = "system:addon-manager"
 """The user that the controllers of add-ons act as."""

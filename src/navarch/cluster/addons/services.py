@@ -15,7 +15,7 @@ from dataclasses import dataclass
 from typing import Any, NamedTuple
 
 from navarch.api.objects import node_addresses
-from navarch.api.well_known import SERVICE_NAME
+from navarch.api.well_known import SERVICE_NAME, SKIP_MIRROR
 from navarch.client.backends import endpoints
 from navarch.client.interface import Resource
 from navarch.client.resources import ENDPOINT_SLICES, ENDPOINTS, NODES, SERVICES
@@ -77,7 +77,7 @@ class Addon(NamedTuple):
 
     def endpoints(self, servers: Iterable[Server], service: Obj) -> Obj:
         """Returns the same for those who look for endpoints the old way; no further slice is to be made of it."""
-        labels = {**self.labels, "endpointslice.kubernetes.io/skip-mirror": "true"}
+        labels = {**self.labels, SKIP_MIRROR: "true"}
         subsets = [
             {"addresses": [{"ip": s.address, "nodeName": s.node}], "ports": self._ports(s, service)} for s in servers
         ]

@@ -6,6 +6,7 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 
 from navarch.api import objects
+from navarch.api.well_known import SKIP_MIRROR, TRIGGER_TIME
 from navarch.client.resources import ENDPOINT_SLICES, ENDPOINTS, SERVICES
 from navarch.controllers.endpoints import backends, pack
 from navarch.controllers.endpoints.endpointslices import SERVICE_INDEX
@@ -14,10 +15,9 @@ from navarch.machinery.names import ip_family
 from navarch.machinery.types import Key, Obj, key_of
 
 MANAGER = "endpointslicemirroring-controller.k8s.io"
-SKIP_MIRROR = "endpointslice.kubernetes.io/skip-mirror"
 LEADER = "control-plane.alpha.kubernetes.io/leader"
 MAX_PER_SUBSET = 1000
-NOT_COPIED = {"endpoints.kubernetes.io/last-change-trigger-time", "kubectl.kubernetes.io/last-applied-configuration"}
+NOT_COPIED = {TRIGGER_TIME, "kubectl.kubernetes.io/last-applied-configuration"}
 
 
 @dataclass(frozen=True, slots=True)

@@ -6,10 +6,9 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import dataclass
 
+from navarch.api.well_known import TRIGGER_TIME
 from navarch.controlloop.plan import Run
 from navarch.machinery.types import Key, Obj
-
-ANNOTATION = "endpoints.kubernetes.io/last-change-trigger-time"
 
 
 @dataclass(frozen=True, slots=True)
@@ -51,8 +50,8 @@ class ReadyTimes:
 
 def annotated(annotations: dict[str, str], trigger: str) -> dict[str, str]:
     """Returns the annotations of an object that is written in a round with this trigger."""
-    rest = {name: value for name, value in annotations.items() if name != ANNOTATION}
-    return {**rest, ANNOTATION: trigger} if trigger else rest
+    rest = {name: value for name, value in annotations.items() if name != TRIGGER_TIME}
+    return {**rest, TRIGGER_TIME: trigger} if trigger else rest
 
 
 def _ready_since(pod: Obj) -> str:

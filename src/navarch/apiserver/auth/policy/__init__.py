@@ -21,13 +21,10 @@ from typing import NamedTuple
 from navarch.api import releases
 from navarch.api.features import NONE, Features
 from navarch.client.interface import Resource
+from navarch.client.resources import CLUSTER_ROLE_BINDINGS, CLUSTER_ROLES, ROLE_BINDINGS, ROLES
 from navarch.machinery.types import Obj
 
 GROUP = "rbac.authorization.k8s.io"
-CLUSTER_ROLES = Resource(GROUP, "v1", "clusterroles", namespaced=False)
-CLUSTER_ROLE_BINDINGS = Resource(GROUP, "v1", "clusterrolebindings", namespaced=False)
-ROLES = Resource(GROUP, "v1", "roles")
-ROLE_BINDINGS = Resource(GROUP, "v1", "rolebindings")
 AUTO_UPDATE = "rbac.authorization.kubernetes.io/autoupdate"
 BOOTSTRAPPING = "kubernetes.io/bootstrapping"
 
