@@ -8,6 +8,7 @@ from pathlib import Path
 
 from navarch.api import releases
 from navarch.cluster.data_format import DATABASE
+from navarch.machinery.go_text import host_port
 from navarch.node.config import NodeConfig
 from navarch.node.layout import MachineLayout
 from navarch.node.spec import ClusterSpec
@@ -20,7 +21,7 @@ SHARE = 268
 
 
 def url(host: str, port: int) -> str:
-    return f"https://[{host}]:{port}" if ":" in host else f"https://{host}:{port}"
+    return f"https://{host_port(host, port)}"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

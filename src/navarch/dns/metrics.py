@@ -7,6 +7,7 @@ from typing import NamedTuple
 
 from navarch import __version__
 from navarch.dns import wire
+from navarch.machinery.go_text import host_port
 from navarch.machinery.metrics import Counter, Gauge, Histogram, Metrics, add_process
 
 TYPES = {
@@ -117,8 +118,7 @@ class Measures:
         return self._metrics.text()
 
     def forwarded(self, server: tuple[str, int], code: int, seconds: float) -> None:
-        host = f"[{server[0]}]" if ":" in server[0] else server[0]
-        self._upstream.observe(seconds, ("forward", f"{host}:{server[1]}", CODES.get(code, "other")))
+        self._upstream.observe(seconds, ("forward", host_port(*server), CODES.get(code, "other")))
 
     def rejected(self) -> None:
         self._rejected.add()

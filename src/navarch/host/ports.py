@@ -7,9 +7,10 @@ import socket
 ANY = "0.0.0.0"
 
 
-def is_free(port: int, address: str = ANY) -> bool:
-    with socket.socket(socket.AF_INET6 if ":" in address else socket.AF_INET) as probe:
-        probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+def is_free(port: int, address: str = ANY, kind: int = socket.SOCK_STREAM) -> bool:
+    """Whether the address is this machine's, and no program listens at the port there."""
+    with socket.socket(socket.AF_INET6 if ":" in address else socket.AF_INET, kind) as probe:
+        probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, kind == socket.SOCK_STREAM)  # closed ones linger
         try:
             probe.bind((address, port))
         except OSError:

@@ -6,16 +6,16 @@ import socket
 import struct
 from collections.abc import Container, Mapping
 
-from navarch.kernel.nfnetlink import attributes
+from navarch.kernel import addresses
+from navarch.kernel.nfnetlink import HEADER, attributes
 
 GROUPS = sum(1 << (group - 1) for group in (1, 3, 5, 7, 8, 9, 11, 19))
 """RTNLGRP: links, neighbours, and of both families addresses, routes and rules."""
-NEW_LINK, NEW_ADDRESS, DELETE_ADDRESS = 16, 20, 21
+NEW_LINK = 16
 DELETE_ROUTE, DELETE_NEIGHBOUR, DELETE_RULE = 25, 29, 33
 SCOPE_LINK, FLAG_UP, ATTRIBUTE_MTU = 253, 1, 4
 DEPRECATED = 0x20
 """Flag of an address that is no source of new connections, such as one of `addresses.lease`, which is renewed often."""
-HEADER_BYTES = 16
 MOST_MESSAGES = 1000
 
 
@@ -45,11 +45,11 @@ class RouteMonitor:
         return True
 
     def _matters(self, message: bytes, mtus: Mapping[int, int], static_links: Container[int]) -> bool:
-        (kind,), body = struct.unpack_from("=H", message, 4), message[HEADER_BYTES:]
+        (kind,), body = struct.unpack_from("=H", message, 4), message[HEADER.size :]
         (link,) = struct.unpack_from("=i", body, 4)
         return (
             (kind == NEW_LINK and link in mtus and _link_changed(body, mtus[link]))
-            or (kind in (NEW_ADDRESS, DELETE_ADDRESS) and body[3] != SCOPE_LINK and not body[2] & DEPRECATED)
+            or (kind in (addresses.NEW, addresses.DELETE) and body[3] != SCOPE_LINK and not body[2] & DEPRECATED)
             or (kind == DELETE_ROUTE and body[5] == self._protocol)
             or (kind == DELETE_NEIGHBOUR and link in static_links)
             or kind == DELETE_RULE

@@ -7,7 +7,7 @@ from contextlib import suppress
 from ipaddress import ip_network
 from typing import NamedTuple
 
-from navarch.host.files import write_atomically
+from navarch.host.files import write_if_changed
 from navarch.kernel import iproute, nft
 from navarch.kernel.canary import Canary
 from navarch.network import cni, links, routes, rules
@@ -61,9 +61,7 @@ class Datapath:
         except iproute.IpError as error:
             refused = str(error)
         # The file comes last: with it the runtime reports a network, and the node becomes Ready.
-        file, content = config.cni_dir / cni.FILE, cni.conflist(config, me)
-        if not file.exists() or file.read_bytes() != content:
-            write_atomically(file, content, 0o644)
+        write_if_changed(config.cni_dir / cni.FILE, cni.conflist(config, me), 0o644)
         return Applied(me, paths, unread | unreached, refused)
 
     def _prepare(self) -> None:

@@ -12,6 +12,7 @@ from collections.abc import Sequence
 from navarch.kernel import nft
 from navarch.kernel.canary import Canary
 from navarch.machinery.clock import World
+from navarch.machinery.go_text import host_port
 from navarch.node.config import NodeConfig
 from navarch.node.layout import MachineLayout
 
@@ -32,7 +33,7 @@ def rules(table: str, config: NodeConfig, node_ips: Sequence[str]) -> str:
         inside = ", ".join(cidr for cidr in config.spec.cidrs if ipaddress.ip_network(cidr).version == link.version)
         masquerades.append(f'{ip} saddr {link} {ip} daddr != {{ {inside} }} oifname != "nv*" masquerade')
         for own in (address for address in node_ips if ipaddress.ip_address(address).version == link.version):
-            server = f"{own}:{port}" if link.version == 4 else f"[{own}]:{port}"
+            server = host_port(own, port)
             redirects.append(f"{ip} daddr {link[1]} meta l4proto {{ tcp, udp }} th dport 53 dnat {ip} to {server}")
     return f"""\
 table {table} {{ }}

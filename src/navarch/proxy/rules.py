@@ -20,6 +20,7 @@ from collections.abc import Iterable
 from functools import lru_cache
 from typing import NamedTuple
 
+from navarch.machinery.go_text import host_port
 from navarch.proxy.services import IPV4, Affinity, Endpoint, Family, Frontend, Kind, Port
 
 MASQUERADE = 0x10000
@@ -148,7 +149,7 @@ def _affinity_chains(ip: str, protocol: str, affinity: Affinity, endpoints: tupl
     chains: list[Chain] = []
     for address, port in endpoints:
         name = f"endpoint-{_digest(*affinity, protocol, address, port)}"
-        target = f"[{ipaddress.ip_address(address)}]:{port}" if ":" in address else f"{address}:{port}"
+        target = host_port(str(ipaddress.ip_address(address)), port)
         rules = (f"update @{name} {{ {ip} saddr }}", f"meta l4proto {protocol} dnat to {target}")
         chains.append(Chain(name, rules, client_seconds=affinity.seconds))
     known = (f"{ip} saddr @{chain.name} goto {chain.name}" for chain in chains)

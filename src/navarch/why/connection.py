@@ -10,11 +10,12 @@ from navarch.api.objects import condition_of, is_ready, is_terminal, phase_of, p
 from navarch.apiserver.outbound.reachability import is_real
 from navarch.client.resources import NAMESPACES, NODES, PODS, SERVICE_CIDRS, SERVICES
 from navarch.controllers.endpoints.backends import target_port
+from navarch.machinery.names import ip_family
 from navarch.machinery.types import Obj, key_of
 from navarch.proxy.services import is_ours
 from navarch.why import engine, names, policy
 from navarch.why.engine import Facts, Fetch, Finding, Unknown
-from navarch.why.trace import MAX_DESTINATIONS, Destination, Target, Trace, same_family
+from navarch.why.trace import MAX_DESTINATIONS, Destination, Target, Trace
 
 
 def explain(source: Obj, target: Target, fetch: Fetch) -> list[Finding]:
@@ -196,7 +197,7 @@ def _listens(trace: Trace, end: Destination) -> Finding:
         return Finding("unknown", f"the kubelet of node {name} does not tell the sockets of {end}")
     port = f"{end.port}/{trace.target.protocol}"
     bound = [each["address"] for each in sockets if f"{each['port']}/{each['protocol']}" == port]
-    anywhere = "::" if same_family(end.address, "::") else "0.0.0.0"
+    anywhere = "::" if ip_family(end.address) == "IPv6" else "0.0.0.0"
     if {end.address, anywhere, "::"} & set(bound):
         return Finding("ok", f"{end if len(trace.destinations) == 1 else 'every pod'} listens on {port}")
     if bound:

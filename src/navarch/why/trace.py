@@ -12,6 +12,7 @@ from navarch.api.well_known import ZONE
 from navarch.client import backends
 from navarch.client.resources import EVENTS, NODES, PODS, SERVICES
 from navarch.dns import wire
+from navarch.machinery.names import ip_family
 from navarch.machinery.types import Obj, key_of
 from navarch.proxy import services
 from navarch.why import names
@@ -54,10 +55,6 @@ def parse_target(text: str, protocol: str) -> Target:
             raise ValueError(f"{text} is none of SERVICE:PORT, pod/NAME:PORT and ADDRESS:PORT")
 
 
-def same_family(one: str, other: str) -> bool:
-    return (":" in one) == (":" in other)
-
-
 class Trace:
     """What the checks of a connection share. All of it follows from the facts, and raises Unknown where they are hidden."""
 
@@ -86,12 +83,12 @@ class Trace:
             raise Unknown(f"the address of {self.lookup.name} is not known")
         else:
             found = self.lookup.addresses
-        by_family = ([each for each in found if same_family(each, own)] for own in pod_ips(self.source))
+        by_family = ([each for each in found if ip_family(each) == ip_family(own)] for own in pod_ips(self.source))
         return next(filter(None, by_family), found)
 
     def source_for(self, address: str) -> str:
         """Returns the source's address in the family of another; empty where it has none."""
-        return next((own for own in pod_ips(self.source) if same_family(own, address)), "")
+        return next((own for own in pod_ips(self.source) if ip_family(own) == ip_family(address)), "")
 
     @cached_property
     def service(self) -> Obj | None:

@@ -12,6 +12,7 @@ from navarch.api.kind import Column, Kind, Version
 from navarch.api.podspec import checks
 from navarch.machinery import names
 from navarch.machinery.errors import FieldErrors
+from navarch.machinery.go_text import host_port
 from navarch.machinery.tables import age_of
 from navarch.machinery.types import Obj
 
@@ -83,7 +84,7 @@ def _cell(subsets: Sequence[Obj]) -> str:
             found.extend(addresses)
         for port in ports:
             number = port.get("port", 0)
-            found.extend(f"[{ip}]:{number}" if ":" in ip else f"{ip}:{number}" for ip in addresses)
+            found.extend(host_port(ip, number) for ip in addresses)
     return first_few(found) if found or not subsets else ""
 
 

@@ -168,7 +168,7 @@ def validate_addresses(spec: Obj, errs: FieldErrors) -> None:
         errs.invalid("spec.clusterIPs", addresses, "may only hold up to 2 values")
     if broken or addresses == ["None"]:
         return
-    versions = ["IPv6" if ":" in address else "IPv4" for address in addresses]
+    versions = [names.ip_family(address) for address in addresses]
     if len(addresses) > 1 and len(set(versions)) < 2:
         errs.invalid("spec.clusterIPs", addresses, "may specify no more than one IP for each IP family")
     for index, (version, family) in enumerate(zip(versions, families, strict=False)):

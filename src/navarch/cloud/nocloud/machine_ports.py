@@ -11,6 +11,7 @@ import socket
 from collections.abc import Collection, Iterable
 
 from navarch.cloud.nocloud.allocation import Port
+from navarch.host.ports import is_free
 from navarch.machinery.types import Key
 
 KINDS = {"TCP": socket.SOCK_STREAM, "UDP": socket.SOCK_DGRAM}
@@ -33,7 +34,7 @@ class MachinePorts:
                 for place in missing:
                     held[place] = socket.socket(socket.AF_UNIX, socket.SOCK_STREAM)
                     held[place].bind("\0navarch/port/{}/{}/{}".format(address, *place[1]))
-                if all(_is_free(address, port) for port in ports):
+                if all(protocol in KINDS and is_free(number, address, KINDS[protocol]) for protocol, number in ports):
                     granted.append(address)
         for address, port in [*held]:
             if address not in granted or port not in ports:
@@ -48,16 +49,3 @@ class MachinePorts:
     def close(self) -> None:
         for owner in [*self._claims]:
             self.release(owner)
-
-
-def _is_free(address: str, port: Port) -> bool:
-    """Whether the address is this machine's, and no program listens there."""
-    if port.protocol not in KINDS:
-        return False
-    with socket.socket(socket.AF_INET6 if ":" in address else socket.AF_INET, KINDS[port.protocol]) as probe:
-        probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, port.protocol == "TCP")  # closed connections linger
-        try:
-            probe.bind((address, port.number))
-        except OSError:
-            return False
-    return True
