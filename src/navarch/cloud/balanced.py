@@ -1,4 +1,4 @@
-"""Which Services get a load balancer, and which nodes stand behind it."""
+"""Decides which Services get a load balancer, and which nodes stand behind it."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What a cloud does for a cluster: load balancers, instances and routes. Source: cloud-provider's cloud.go.
+"""The interface of a cloud provider: load balancers, instances and routes. Source: cloud-provider's cloud.go.
 
 Every method may be called again with the same arguments, also after a crash in the middle of it. One that fails raises
 OSError, and is tried again with back-off.

@@ -26,7 +26,7 @@ REMIND_SECONDS = 600.0
 
 
 class Ensured(NamedTuple):
-    """What the provider was last asked about a Service, and its answer. Times are monotonic."""
+    """The last request to the provider about a Service, and its answer. Times are monotonic."""
 
     service: Obj
     nodes: Sequence[Obj]
@@ -51,7 +51,9 @@ MESSAGES = {ENSURED: "Ensured load balancer", UPDATED: "Updated load balancer wi
 
 
 class ServiceController:
-    """With a provider that has no load balancers (any more), it only lets go of the Services that it once served."""
+    """Keeps each Service's load balancer as its spec says.
+
+    With a provider that has no load balancers (any more), it only lets go of the Services that it once served."""
 
     name = "service-controller"
 

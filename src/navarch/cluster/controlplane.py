@@ -170,7 +170,9 @@ class ControlPlane:
         signing: tuple[bytes, bytes] | None = None,
         more: Sequence[Entry] = (),
     ) -> None:
-        """`config` has the cluster's `pod_cidrs`; `signing` is the certificate and the key that sign others; `more` are
+        """Starts the controllers and the scheduler.
+
+        `config` has the cluster's `pod_cidrs`; `signing` is the certificate and the key that sign others; `more` are
         controllers besides upstream's."""
         pod_endpoint.serve(self._server, self)
         async with (

@@ -1,4 +1,4 @@
-"""What `--hardened` changes in the API server. node/hardening.py has the nodes' part, and docs/hardening.md the reasons."""
+"""The API server's settings with `--hardened`. node/hardening.py has the nodes' part, and docs/hardening.md the reasons."""
 
 from __future__ import annotations
 

@@ -21,7 +21,9 @@ FAMILIES = {"ipv4": (4,), "ipv6": (6,), "dual": (4, 6)}
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Options:
-    """None is as it is, or the default of a new cluster. But for the last two, each sets the field of its name in the
+    """The options of `navarch up`.
+
+    None keeps a setting, or takes the default in a new cluster. But for the last two, each sets the field of its name in the
     configuration, its spec or its layout."""
 
     api_port: int | None = None

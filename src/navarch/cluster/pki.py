@@ -178,7 +178,9 @@ class _Signer:
     def server(
         self, pair: Pair, common_name: str, hosts: Sequence[str], group: str = "", with_authority: bool = False
     ) -> None:
-        """`hosts` are names and addresses. `with_authority`: the server shows that, too, for machines that join."""
+        """Issues a serving certificate.
+
+        `hosts` are names and addresses. `with_authority`: the server shows that, too, for machines that join."""
         if not _good(pair, set(hosts)):
             addresses = [host for host in hosts if _is_address(host)]
             names = [host for host in hosts if host not in addresses]

@@ -31,7 +31,9 @@ def overlapped(cidr: str, taken: Iterable[str]) -> str:
 def choose(
     families: Sequence[int], index: int, taken: Sequence[str], pods: Sequence[str] = (), services: Sequence[str] = ()
 ) -> Ranges:
-    """`pods` and `services` are ranges that somebody asks for. Raises ClusterError."""
+    """Chooses the cluster's address ranges.
+
+    `pods` and `services` are ranges that somebody asks for. Raises ClusterError."""
     taken = list(taken)
     for option, asked in (("--pod-cidr", pods), ("--service-cidr", services)):
         for cidr in asked:

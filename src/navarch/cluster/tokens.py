@@ -40,7 +40,7 @@ def existing(api: AdminApi) -> list[tuple[str, ...]]:
 
 
 def delete(api: AdminApi, token: str) -> None:
-    """`token` is a whole one, or its id. Raises OSError."""
+    """Deletes a token, given whole or by its id. Raises OSError."""
     api.request("DELETE", f"{SECRETS}/{PREFIX}{token.partition('.')[0]}")
 
 

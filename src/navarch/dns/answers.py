@@ -1,4 +1,4 @@
-"""From a question to its answer, or to who must be asked for it: CoreDNS's plugins in their order. Pure functions."""
+"""Answers a question, or says who must be asked: CoreDNS's plugins in their order. Pure functions."""
 
 from __future__ import annotations
 

@@ -16,7 +16,7 @@ ENTRY_BYTES = 500
 
 
 class Query(NamedTuple):
-    """All that another server's answer depends on."""
+    """The key of the cache: all that another server's answer depends on."""
 
     zone: str
     """Of the server block that forwards it."""

@@ -112,7 +112,7 @@ class Forward:
 
 @dataclass(slots=True)
 class Cache:
-    """For how long answers of one type, `success` or `denial`, are cached."""
+    """The rule for caching answers of one type, `success` or `denial`."""
 
     zones: Zones
     max_ttl: int

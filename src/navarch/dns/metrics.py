@@ -39,7 +39,7 @@ TALLY_LIMIT = 256
 
 
 class Labels(NamedTuple):
-    """What an answer is counted as."""
+    """The labels under which an answer is counted."""
 
     zone: str
     """Of the server block, with its last dot; DROPPED where none took the question."""

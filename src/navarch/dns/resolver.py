@@ -1,4 +1,4 @@
-"""From a client's message to the one that answers it: at once where the answer is known, else after asking others."""
+"""Answers a client's message: at once where the answer is known, else after asking others."""
 
 from __future__ import annotations
 

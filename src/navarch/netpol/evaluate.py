@@ -28,7 +28,7 @@ class Verdict(NamedTuple):
 
     @property
     def denial(self) -> tuple[Direction, Rule] | None:
-        """Where the connection is dropped first, and by what."""
+        """The direction and the rule that drop the connection first."""
         if self.egress and self.egress.action == "Deny":
             return "egress", self.egress
         return ("ingress", self.ingress) if self.ingress and self.ingress.action == "Deny" else None

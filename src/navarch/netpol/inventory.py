@@ -100,7 +100,7 @@ def ports_of(rule: Rule, destination: Pod | None) -> tuple[PortRange, ...]:
 
 
 class Inventory:
-    """Who has which address at one moment. `certain` are pods that hold their addresses whatever others claim."""
+    """A snapshot of pods and nodes by address. `certain` are pods that hold their addresses whatever others claim."""
 
     def __init__(
         self, pods: Iterable[Pod], namespaces: Iterable[Obj], nodes: Iterable[Node], certain: Iterable[Pod] = ()

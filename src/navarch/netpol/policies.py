@@ -66,7 +66,7 @@ class NamedPort(NamedTuple):
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Rule:
-    """What happens to the connections with some peers at some ports. No peers means all, and so do no ports."""
+    """An action on the connections with some peers at some ports. No peers means all, and so do no ports."""
 
     policies: tuple[PolicyName, ...]
     """Whose rule it is. Only the isolation of a pod has several: all NetworkPolicies that select the pod."""

@@ -48,7 +48,7 @@ class Settings(NamedTuple):
 
 
 class Blame(NamedTuple):
-    """Whose drops a counter counts."""
+    """The policies whose drops a counter counts."""
 
     policies: tuple[PolicyName, ...]
     direction: Direction

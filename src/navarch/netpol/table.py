@@ -35,7 +35,9 @@ def transaction(table: str, old: Ruleset | None, new: Ruleset) -> str:
 
 
 class Table:
-    """`name` is a family and a name. `on_lost` is called when somebody has flushed it; the next `write` repairs it."""
+    """An nftables table of the policies.
+
+    `name` is a family and a name. `on_lost` is called when somebody has flushed it; the next `write` repairs it."""
 
     def __init__(self, name: str, world: World, on_lost: Callable[[], None]) -> None:
         self._name, self._on_lost = name, on_lost

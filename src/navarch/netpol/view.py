@@ -1,4 +1,4 @@
-"""What a node knows of the cluster's policies, and of whom they select. Pods are watched only while there is a policy."""
+"""A node's view of the cluster's policies, and of whom they select. Pods are watched only while there is a policy."""
 
 from __future__ import annotations
 

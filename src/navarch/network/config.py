@@ -1,4 +1,4 @@
-"""What the pod network of a node is told, and the names and numbers that follow from it."""
+"""The settings of a node's pod network, and the names and numbers that follow from them."""
 
 from __future__ import annotations
 

@@ -23,7 +23,7 @@ PUBLIC_KEY = re.compile(r"[A-Za-z0-9+/]{42}[AEIMQUYcgkosw048]=")
 
 
 class Attachment(NamedTuple):
-    """How a node is attached to the network; the content of its annotation."""
+    """A node's attachment to the network; the content of its annotation."""
 
     links: tuple[Interface, ...] = ()
     """Its addresses, each with the prefix of its link."""
@@ -141,7 +141,7 @@ def ranges_of(config: NetworkConfig, peer: Peer) -> list[Network]:
 
 
 class _Claims:
-    """What only one node can have, with the name of that node."""
+    """The things that only one node can have, each with the name of that node."""
 
     def __init__(self) -> None:
         self._owners: dict[object, str] = {}

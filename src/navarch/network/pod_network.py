@@ -35,7 +35,9 @@ RESYNC_SECONDS = 300.0
 
 
 class PodNetwork:
-    """`start()` does not wait for the Node to be registered. `stop()` leaves the kernel as it is, and traffic goes on."""
+    """Keeps a node's links, routes and CNI file as the cluster's Nodes say.
+
+    `start()` does not wait for the Node to be registered. `stop()` leaves the kernel as it is, and traffic goes on."""
 
     def __init__(self, config: NetworkConfig, client: Client, informers: InformerFactory, world: World) -> None:
         self._config, self._client, self._informers, self._world = config, client, informers, world

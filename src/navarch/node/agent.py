@@ -135,7 +135,9 @@ def dns_config(node: NodeConfig, node_ips: tuple[str, ...]) -> DnsConfig:
 
 
 class Node:
-    """All of a node. `start()` returns when everything has been started; readiness follows in the API. `restart` ends the process."""
+    """Runs the parts of a node.
+
+    `start()` returns when everything has been started; readiness follows in the API. `restart` ends the process."""
 
     def __init__(self, config: NodeConfig, world: World, restart: Callable[[], None]) -> None:
         self._config, self._world, self._restart = config, world, restart

@@ -1,4 +1,4 @@
-"""What `--hardened` changes on a node. docs/hardening.md has the reasons."""
+"""A node's settings with `--hardened`. docs/hardening.md has the reasons."""
 
 from __future__ import annotations
 

@@ -71,7 +71,7 @@ class Observed(NamedTuple):
 
 
 class Proxy:
-    """`start()` returns once the first complete rules are in the kernel."""
+    """A node's service proxy. `start()` returns once the first complete rules are in the kernel."""
 
     def __init__(self, config: ProxyConfig, client: Client, informers: InformerFactory, world: World) -> None:
         self._config, self._informers, self._world = config, informers, world

@@ -60,7 +60,7 @@ def _no_elements() -> dict[str, dict[bytes, bytes | str]]:
 
 @dataclass(slots=True)
 class Change:
-    """What is to be done to a table, in this order. Elements are listed by the name of their set."""
+    """The edits to a table, in this order. Elements are listed by the name of their set."""
 
     new_chains: list[Chain] = field(default_factory=list[Chain])
     deleted: dict[str, dict[bytes, bytes | str]] = field(default_factory=_no_elements)

@@ -50,7 +50,7 @@ class Frontend(NamedTuple):
 
 
 class Kind(IntEnum):
-    """What a frontend is to its owner. Where several owners want one frontend, the lowest kind gets it."""
+    """The kind of a frontend. Where several owners want one frontend, the lowest kind gets it."""
 
     CLUSTER_IP = 0
     NODE_PORT = 1
@@ -84,7 +84,7 @@ class Port(NamedTuple):
 
 
 class NodeView(NamedTuple):
-    """What a proxy knows of its own node, and which other nodes do not answer it."""
+    """A proxy's view of its own node, and of the nodes that do not answer it."""
 
     name: str
     ips: tuple[str, ...] = ()

@@ -20,7 +20,7 @@ log = logging.getLogger(__name__)
 
 
 class Table:
-    """`claim` says what is wanted, and `sync` brings it into the kernel."""
+    """One family's nftables table. `claim` says what is wanted, and `sync` brings it into the kernel."""
 
     def __init__(self, settings: Settings, canary_commands: str = "") -> None:
         self.settings = settings

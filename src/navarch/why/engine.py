@@ -37,7 +37,7 @@ Fetch = Callable[[str], Any]
 
 
 class Facts:
-    """What the API has answered, by path. Reading raises Unknown for what it has refused."""
+    """The API's answers, by path. Reading raises Unknown for what it has refused."""
 
     def __init__(self) -> None:
         self.answers: dict[str, Any] = {}

@@ -1,4 +1,4 @@
-"""What a name means to a pod: its hosts file and search list as the kubelet writes them, and cluster DNS's own answers."""
+"""Resolves a name as a pod does: by the kubelet's hosts file and search list, and cluster DNS's own answers."""
 
 from __future__ import annotations
 

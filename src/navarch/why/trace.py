@@ -56,7 +56,7 @@ def parse_target(text: str, protocol: str) -> Target:
 
 
 class Trace:
-    """What the checks of a connection share. All of it follows from the facts, and raises Unknown where they are hidden."""
+    """The state that a connection's checks share. It follows from the facts, and raises Unknown where they are hidden."""
 
     def __init__(self, facts: Facts, source: Obj, target: Target) -> None:
         self.facts, self.source, self.target = facts, source, target
@@ -74,7 +74,7 @@ class Trace:
 
     @cached_property
     def addresses(self) -> Sequence[str]:
-        """What the source dials: the target's addresses of the first family that both have."""
+        """The addresses that the source dials: the target's, of the first family that both have."""
         if self.target.kind == "address":
             found = [self.target.host]
         elif self.target.kind == "pod":

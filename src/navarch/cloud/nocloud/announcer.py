@@ -54,7 +54,9 @@ class Duty(NamedTuple):
 
 
 class Announcer:
-    """With an empty pool it only takes back what it announced earlier. `stop()` leaves the addresses where they are."""
+    """Announces the load balancers' addresses that this node is elected for.
+
+    With an empty pool it only takes back what it announced earlier. `stop()` leaves the addresses where they are."""
 
     def __init__(self, config: AnnouncerConfig, client: Client, informers: InformerFactory, world: World) -> None:
         self._config, self._client, self._informers, self._world = config, client, informers, world

@@ -30,7 +30,9 @@ GET_FLAGS, LOOPBACK, RUNNING, NO_ARP = 0x8913, 0x8, 0x40, 0x80
 
 
 class Links:
-    """`table` is the cluster's. `on_lost` asks for another `hold`. Methods raise OSError and NftError."""
+    """Holds load balancers' addresses on the node's links.
+
+    `table` is the cluster's. `on_lost` asks for another `hold`. Methods raise OSError and NftError."""
 
     def __init__(self, table: str, world: World, on_lost: Callable[[], None]) -> None:
         self._table, self._mark = _table(table), _mark(table)
