@@ -178,7 +178,7 @@ class _Signer:
     def server(
         self, pair: Pair, common_name: str, hosts: Sequence[str], group: str = "", with_authority: bool = False
     ) -> None:
-        """Issues a serving certificate.
+        """Issues a serving certificate, unless the present one is good.
 
         `hosts` are names and addresses. `with_authority`: the server shows that, too, for machines that join."""
         if not _good(pair, set(hosts)):

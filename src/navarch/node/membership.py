@@ -30,7 +30,9 @@ class Observed:
 
 
 class MembershipController:
-    """`restart` ends the node's process, which the supervisor then starts with what its files say."""
+    """Follows the cluster's spec and the node's own Node.
+
+    `restart` ends the node's process, which the supervisor then starts with what its files say."""
 
     name = "navarch-node"
 
