@@ -80,12 +80,12 @@ class Endpoint(NamedTuple):
         return frozenset(hint["name"] for hint in hints.get(field) or ()) if hints else NOBODY
 
 
-def endpoints(piece: Obj, port: int = 0) -> list[Endpoint]:
-    """Returns every address of an EndpointSlice, as an endpoint at `port`."""
+def endpoints(piece: Obj, port: int = 0, *, all_addresses: bool = False) -> list[Endpoint]:
+    """Returns an EndpointSlice's endpoints at `port`. Traffic goes to the first address of each; only DNS names all."""
     return [
         Endpoint(address, port, endpoint)
         for endpoint in piece.get("endpoints") or ()
-        for address in endpoint.get("addresses") or ()
+        for address in (endpoint.get("addresses") or ())[: None if all_addresses else 1]
     ]
 
 

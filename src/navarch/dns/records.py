@@ -159,12 +159,16 @@ class Zone:
 
 def addresses_of(piece: Obj) -> list[str]:
     """All addresses of an EndpointSlice."""
-    return [] if piece.get("addressType") == "FQDN" else [endpoint.address for endpoint in endpoints(piece)]
+    return [endpoint.address for endpoint in _ip_endpoints(piece)]
+
+
+def _ip_endpoints(piece: Obj) -> list[Endpoint]:
+    return [] if piece.get("addressType") == "FQDN" else endpoints(piece, all_addresses=True)
 
 
 def _ready(piece: Obj) -> Iterable[Endpoint]:
     """The endpoints that have names. Services that publish endpoints which are not ready have them marked as ready."""
-    return () if piece.get("addressType") == "FQDN" else (e for e in endpoints(piece) if e.ready)
+    return (endpoint for endpoint in _ip_endpoints(piece) if endpoint.ready)
 
 
 def _matches(port: Obj, name: str, protocol: str) -> bool:

@@ -57,6 +57,12 @@ def test_what_a_slice_says_of_an_endpoint() -> None:
     assert (bare.node, bare.zone, bare.hostname, bare.target, bare.for_zones) == ("", "", "", None, frozenset())
 
 
+def test_only_the_first_address_of_an_endpoint_gets_traffic() -> None:
+    twice = piece("a", "web", {"addresses": ["10.0.0.2", "10.0.0.1"]})
+    assert [each.address for each in by_port([twice])[ServicePort("http")]] == ["10.0.0.2"]
+    assert [each.address for each in endpoints(twice, all_addresses=True)] == ["10.0.0.2", "10.0.0.1"]
+
+
 def test_endpoints_of_all_slices_come_together_by_port() -> None:
     """Pods may give a named port different numbers: each such group has a slice of its own."""
     one, two, three = at("10.0.0.1"), at("10.0.0.2"), at("10.0.0.3")
