@@ -100,6 +100,7 @@ class Health:
         now = self._world.now()
         well = self.healthy() and eligible is not False
         said: dict[str, Any] = {"lastUpdated": _time(now if well else self._updated), "currentTime": _time(now)}
+        said["healthy"] = self.healthy()
         if eligible is not None:
             said["nodeEligible"] = eligible
         return Response(200 if well else 503, orjson.dumps(said), headers=[NO_SNIFF])

@@ -101,9 +101,11 @@ async def test_the_proxy_is_not_well_when_changes_wait_too_long_or_the_node_goes
     health.queued()
     clock.time += LATE_SECONDS
     assert [(await ask(port, path))[0] for path in ("/healthz", "/livez")] == [503, 503]
+    assert b'"healthy":false' in (await ask(port, "/livez"))[2]
     health.updated(0.01)
     node["spec"]["taints"] = [{"key": "ToBeDeletedByClusterAutoscaler"}]
     assert [(await ask(port, path))[0] for path in ("/healthz", "/livez")] == [503, 200]
+    assert b'"healthy":true,"nodeEligible":false' in (await ask(port, "/healthz"))[2]
     assert (await ask(metrics, "/proxyMode"))[2] == b"nftables"
     assert b"kubeproxy_sync_proxy_rules_duration_seconds_count 1" in (await ask(metrics, "/metrics"))[2]
     await servers.stop()
