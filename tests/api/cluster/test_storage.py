@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 from tests.support.apiserver import api_server
 
-from navarch.client.resources import STORAGE_CLASSES
-from navarch.cluster.addons.objects import CLUSTER_ROLES, LOCAL_VOLUMES, RULES, publish
+from navarch.client.resources import CLUSTER_ROLES, STORAGE_CLASSES
+from navarch.cluster.addons.objects import LOCAL_VOLUMES, RULES, publish
 from navarch.machinery.errors import StatusError
 from navarch.node.spec import ClusterSpec
 

@@ -7,8 +7,8 @@ from typing import Any
 import pytest
 from tests.support.apiserver import api_server
 
-from navarch.apiserver.auth.policy import CLUSTER_ROLE_BINDINGS, CLUSTER_ROLES, ROLE_BINDINGS, ROLES
 from navarch.apiserver.request import User
+from navarch.client.resources import CLUSTER_ROLE_BINDINGS, CLUSTER_ROLES, ROLE_BINDINGS, ROLES
 from navarch.machinery.errors import StatusError
 
 GROUP = "rbac.authorization.k8s.io"

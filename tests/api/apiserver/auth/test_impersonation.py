@@ -7,9 +7,9 @@ from typing import Any
 from tests.support.apiserver import api_server
 from tests.support.requests import send
 
-from navarch.apiserver.auth.policy import CLUSTER_ROLE_BINDINGS, CLUSTER_ROLES
 from navarch.apiserver.config import ApiServerConfig
 from navarch.apiserver.request import User
+from navarch.client.resources import CLUSTER_ROLE_BINDINGS, CLUSTER_ROLES
 
 WHOAMI = "/apis/authentication.k8s.io/v1/selfsubjectreviews"
 CONFIG = ApiServerConfig(

@@ -9,10 +9,9 @@ from tests.support.apiserver import api_server
 from tests.support.requests import send
 
 from navarch.apiserver.auth.interface import Attributes
-from navarch.apiserver.auth.policy import CLUSTER_ROLE_BINDINGS, CLUSTER_ROLES, ROLE_BINDINGS, ROLES
 from navarch.apiserver.config import ApiServerConfig
 from navarch.apiserver.request import ANONYMOUS, User
-from navarch.client.resources import NAMESPACES
+from navarch.client.resources import CLUSTER_ROLE_BINDINGS, CLUSTER_ROLES, NAMESPACES, ROLE_BINDINGS, ROLES
 
 AUTHENTICATED = "system:authenticated"
 VERBS = ("get", "list", "watch", "create", "update", "patch", "delete", "deletecollection", "impersonate", "bind")
