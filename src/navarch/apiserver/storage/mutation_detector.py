@@ -5,6 +5,7 @@ On in tests and simulations. Source of the idea: client-go's cache mutation dete
 
 from __future__ import annotations
 
+import threading
 from collections import deque
 from collections.abc import Generator
 from contextlib import contextmanager
@@ -36,20 +37,24 @@ class MutationDetector:
         self._shared: deque[_Shared] = deque()
         self._bytes = 0
         self._found: list[str] = []
+        self._lock = threading.Lock()
+        """A cluster that several tests share runs on in its own thread while `changed` is called."""
 
     def remember(self, entry: Entry, obj: Obj) -> None:
-        self._shared.append(_Shared(ref(entry), entry.key, entry.data, obj))
-        self._bytes += len(entry.data)
-        while len(self._shared) > WATCHED or self._bytes > WATCHED_BYTES:
-            oldest = self._shared.popleft()
-            self._bytes -= len(oldest.data)
-            self._is_unchanged(oldest)
+        with self._lock:
+            self._shared.append(_Shared(ref(entry), entry.key, entry.data, obj))
+            self._bytes += len(entry.data)
+            while len(self._shared) > WATCHED or self._bytes > WATCHED_BYTES:
+                oldest = self._shared.popleft()
+                self._bytes -= len(oldest.data)
+                self._is_unchanged(oldest)
 
     def changed(self) -> list[str]:
         """Returns what somebody has changed since the last call: keys, and the first place in each object."""
-        kept = [shared for shared in self._shared if self._is_unchanged(shared) and shared.entry() is not None]
-        self._shared, self._bytes = deque(kept), sum(len(shared.data) for shared in kept)
-        found, self._found = self._found, []
+        with self._lock:
+            kept = [shared for shared in self._shared if self._is_unchanged(shared) and shared.entry() is not None]
+            self._shared, self._bytes = deque(kept), sum(len(shared.data) for shared in kept)
+            found, self._found = self._found, []
         return found
 
     def _is_unchanged(self, shared: _Shared) -> bool:
