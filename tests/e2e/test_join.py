@@ -9,6 +9,7 @@ import ssl
 import time
 from collections.abc import Generator
 from contextlib import closing
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -17,10 +18,11 @@ from tests.support.machines import Machine, Site
 from tests.support.pods import container, pod
 from tests.support.remains import remains
 
-from navarch.cluster import discovery, pki, processes, state
+from navarch.cluster import discovery, lifecycle, pki, processes, state
 from navarch.cluster.errors import ClusterError
 from navarch.controllers.certificates.authority import CertificateAuthority
 from navarch.kubelet.certificate_manager import new_request
+from navarch.node import runtime, shims
 from navarch.node.identity import IdentityFiles
 
 WHO_ASKS = """mkdir -p /tmp/cgi-bin; printf '#!/bin/sh\\necho; echo $REMOTE_ADDR' >/tmp/cgi-bin/who; chmod +x /tmp/cgi-bin/who
@@ -61,8 +63,10 @@ def near(site: Site, line: str) -> Machine:
 
 
 @pytest.fixture(scope="module")
-def far(site: Site, line: str) -> Machine:
+def far(site: Site, first: Machine, line: str) -> Machine:
+    """It begins with what a join leaves that is killed while it waits for its certificates."""
     made = site.add("far", "far")
+    lifecycle.configure(replace(first.config.nodes[0], name="far", layout=made.place))
     made.join(line)
     return made
 
@@ -195,6 +199,53 @@ def test_a_drain_keeps_to_budgets_and_spares_what_nobody_would_replace(first: Ma
     assert not first.get("pods", "--field-selector", "spec.nodeName=near")["items"]
     first.kubectl("delete", "deployment", "one")
     first.kubectl("uncordon", "near")
+
+
+def test_a_partition_heals_without_a_doubled_pod(site: Site, first: Machine, near: Machine, far: Machine) -> None:
+    def placed() -> tuple[str, str]:
+        found = first.get("pod", "only-0")
+        return found["spec"]["nodeName"], found["status"]["phase"]
+
+    impatient = {"operator": "Exists", "effect": "NoExecute", "tolerationSeconds": 1}
+    template = {
+        "metadata": {"labels": {"app": "only"}},
+        "spec": pod("", nodeSelector={"only": "here"}, tolerations=[impatient])["spec"],
+    }
+    spec = {"selector": {"matchLabels": {"app": "only"}}, "template": template}
+    first.kubectl("label", "node", "far", "only=here")
+    first.apply({"apiVersion": "apps/v1", "kind": "StatefulSet", "metadata": {"name": "only"}, "spec": spec})
+    wait_for("it runs", lambda: placed() == ("far", "Running"))
+    first.kubectl("label", "node", "far", "only-")
+    first.kubectl("label", "node", "near", "only=here")
+    site.router.ip("link set to-far nomaster")
+    try:
+        first.kubectl("wait", "--for=jsonpath={.metadata.deletionTimestamp}", "pod/only-0", "--timeout=110s")
+        assert "would run twice" in first.navarch("node", "remove", "far", check=False).stderr
+        assert placed() == ("far", "Running") and shims.running(far.place)
+    finally:
+        site.router.ip("link set to-far master far")
+    wait_for("it runs elsewhere", lambda: placed() == ("near", "Running"), 120)
+    assert "RUNNING" not in runtime.ctr(far.place, "tasks", "list")
+    wait_for("the node has cleaned up", lambda: not shims.running(far.place))
+    first.kubectl("delete", "statefulset", "only", "--cascade=foreground")
+
+
+def test_the_api_server_is_not_closed_to_its_own_nodes(first: Machine, near: Machine) -> None:
+    before = first.config
+    refusal = first.navarch("up", "--bind-address", "127.0.0.1", check=False).stderr
+    assert "would lose the API server" in refusal and "near" in refusal
+    assert first.config == before
+
+
+def test_the_cluster_follows_its_first_machine_to_another_address(first: Machine, near: Machine, far: Machine) -> None:
+    old, first.address = first.address, "192.0.2.99"
+    first.host.ip(f"address delete {old}/24 dev eth0", f"address add {first.address}/24 dev eth0")
+    first.host.ip("route replace default via 192.0.2.1")
+    for kind, name in (("node", first.config.node_name), ("endpointslice", "kubernetes")):
+        wait_for(f"the {kind} has it", lambda kind=kind, name=name: first.address in str(first.get(kind, name)))
+    line = first.navarch("token", "create").stdout
+    for machine in (near, far):
+        assert f"of https://{first.address}:" in machine.join(line).stdout
 
 
 def test_nodes_come_back_as_after_a_restart_of_their_machines(first: Machine, near: Machine) -> None:

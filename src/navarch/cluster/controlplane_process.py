@@ -1,6 +1,7 @@
 """The control plane process of a real cluster: `controlplane.py` with the cluster's files and add-ons.
 
-Once an hour, and at SIGHUP, it reads cluster.json again, renews certificates that are due, and listens where the file says.
+Once an hour, at SIGHUP, and when the machine gets another address, it reads cluster.json again, renews certificates that are
+due, and listens where the file says.
 """
 
 from __future__ import annotations
@@ -25,6 +26,7 @@ from navarch.cluster.config import LOOPBACK, NODE_PORT_RANGE, ClusterConfig
 from navarch.cluster.controlplane import ApiProcess, ControlPlane, ServingConfig, done_before
 from navarch.http.tls import TlsConfig
 from navarch.machinery.clock import RealWorld
+from navarch.node import renumbering
 
 if TYPE_CHECKING:
     from navarch.controllers.registry import Entry
@@ -102,9 +104,11 @@ class ControlPlaneProcess:
         gc.collect()
         gc.freeze()
         log.info("controllers and scheduler run")
+        node = self._config.nodes[0]
         while True:
+            renumbered = renumbering.wait(node, await asyncio.to_thread(node.addresses), self._world)
             with contextlib.suppress(TimeoutError):
-                await asyncio.wait_for(self._hangup.wait(), REFRESH_SECONDS)
+                await done_before(self._hangup, asyncio.wait_for(renumbered, REFRESH_SECONDS))
             self._hangup.clear()
             try:
                 await self._refresh(api)

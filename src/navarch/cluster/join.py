@@ -11,7 +11,7 @@ import contextlib
 import ssl
 import time
 from collections.abc import AsyncGenerator, Coroutine
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any, TypeVar
 
 from navarch.client.http import HttpClient
@@ -44,8 +44,12 @@ class JoinConfiguration:
 
 
 def join(place: MachineLayout, asked: JoinConfiguration, progress: Progress, retain: bool = False) -> NodeConfig:
-    """Returns once the node is ready. A machine that has joined this cluster already is completed. Raises ClusterError."""
+    """Returns once the node is ready. A machine that has joined this cluster already is completed, and takes the addresses
+    that are given now. Raises ClusterError."""
+    if state.joined(place) and not any(path.exists() for path in (IdentityFiles(place).ca, place.logs)):
+        lifecycle.down(place, Progress())  # a join was killed before anything ran
     if found := _joined_before(place, asked):
+        found = _readdressed(found, asked)
         start(found, progress)
         return found
     with progress.step("cluster verified", f"an answer from {asked.server}"):
@@ -96,6 +100,15 @@ def _joined_before(place: MachineLayout, asked: JoinConfiguration) -> NodeConfig
             f"`navarch down --name {place.name}` takes that away, or choose another --name"
         )
     return None
+
+
+def _readdressed(node: NodeConfig, asked: JoinConfiguration) -> NodeConfig:
+    """Points the node's kubeconfig at where the API server is now, and returns the configuration that goes with that."""
+    if (files := IdentityFiles(node.layout)).kubeconfig.exists() and asked.server != node.server:
+        ca = discovery.authority(asked.server, asked.ca_cert_hash, time.time())
+        _run(_read_spec(asked, ca))  # fails where the server's certificate is not for that address
+        files.write_kubeconfig(asked.server, ca)
+    return replace(node, server=asked.server, node_ips=asked.node_ips or node.node_ips)
 
 
 def _judge_network(node: NodeConfig) -> None:

@@ -7,15 +7,16 @@ import time
 from collections.abc import Callable, Generator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 
-from navarch.cluster import kubeconfig, listen_address, local_nodes, options, pki, processes, state
+from navarch.cluster import data_format, kubeconfig, listen_address, local_nodes, options, pki, processes, state
 from navarch.cluster.adminapi import AdminApi, hindrance_of
-from navarch.cluster.config import ClusterConfig
+from navarch.cluster.config import LOOPBACK, ClusterConfig
 from navarch.cluster.errors import ClusterError
 from navarch.cluster.progress import Progress, Step
 from navarch.host import ports
 from navarch.host.files import private_folder
 from navarch.images.debian import PackageError
 from navarch.kubelet.volumes.folders import remove_all
+from navarch.machinery.trees import get
 from navarch.network import wireguard
 from navarch.node import config as node_config
 from navarch.node import node_paths, preload, runtime, teardown
@@ -44,6 +45,7 @@ def ensure(place: MachineLayout, asked: options.Options, progress: Progress, ret
         return config
     wanted = options.changed(config, asked)
     _judge_encryption(wanted.nodes[0])
+    _judge_move(config, wanted, progress)
     state.save(wanted)
     if changes := options.differences(config, wanted):
         with progress.step("changed options") as step:
@@ -52,6 +54,29 @@ def ensure(place: MachineLayout, asked: options.Options, progress: Progress, ret
             processes.restart(config.layout, processes.CONTROL_PLANE)
     up(wanted, progress)
     return wanted
+
+
+def _judge_move(config: ClusterConfig, wanted: ClusterConfig, progress: Progress) -> None:
+    """Refuses to close the API server to machines that have joined, and says what they need where it moves."""
+    stays = wanted.api_port == config.api_port and wanted.bind_address in (config.bind_address, ports.ANY)
+    if stays or not (joined := ", ".join(_joined_nodes(config))):
+        return
+    if wanted.bind_address == LOOPBACK:
+        raise ClusterError(
+            f"--bind-address: nodes on other machines would lose the API server, and then their pods: {joined}. "
+            "`navarch node remove NAME` takes them out; `navarch token delete ID` keeps further ones from joining"
+        )
+    progress.say(f"The API server moves: run the line of a new `navarch token create` on {joined}.")
+
+
+def _joined_nodes(config: ClusterConfig) -> list[str]:
+    """Returns the names of the nodes on other machines; none while the API server does not answer."""
+    try:
+        nodes = AdminApi.of(config).request("GET", "/api/v1/nodes")["items"]
+    except OSError:
+        return []
+    real = {node["metadata"]["name"] for node in nodes if get(node, "metadata", "annotations", node_config.INDEX)}
+    return sorted(real - {node.name for node in config.nodes})
 
 
 @contextlib.contextmanager
@@ -172,6 +197,8 @@ def down(place: MachineLayout, progress: Progress, keep_data: bool = False) -> b
     with progress.step("network, cgroups and files removed"):
         if config:
             listen_address.release_address(config)
+            if data_format.check(place.state) == 1:
+                teardown.remove_routes_of_format_1(nodes[0])
             if not keep_data:
                 kubeconfig.remove_from_user_file(config)
         for node in reversed(nodes):

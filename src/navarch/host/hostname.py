@@ -40,15 +40,23 @@ def addresses(peer: str = "") -> list[str]:
     return list(dict.fromkeys(address for link in links for address in _addresses_of(link)))
 
 
+def uplink_addresses(peer: str = "") -> list[str]:
+    return _addresses_of(uplink(peer))
+
+
 def families() -> tuple[int, ...]:
     """Returns the families that the machine's uplink has addresses of; IPv4 where there is no network at all."""
-    return tuple(sorted(set(map(family, _addresses_of(uplink()))))) or (4,)
+    return tuple(sorted(set(map(family, uplink_addresses())))) or (4,)
 
 
-def node_ips(wanted: Sequence[int], chosen: Sequence[str] = (), peer: str = "") -> tuple[str, ...]:
+def node_ips(
+    wanted: Sequence[int], chosen: Sequence[str] = (), peer: str = "", excluded: Sequence[str] = ()
+) -> tuple[str, ...]:
     """Returns an address of each wanted family at which others reach this machine; the `chosen` ones come before the rest.
-    Where the machine has none of the first family, the loopback's stands for it."""
-    known = [*chosen, *(addresses(peer) if len(chosen) < len(wanted) else ()), LOOPBACK[wanted[0]]]
+    Where the machine has none of the first family, the loopback's stands for it. `excluded` are ranges that do not count."""
+    own, ranges = addresses(peer) if len(chosen) < len(wanted) else (), list(map(ipaddress.ip_network, excluded))
+    fit = (address for address in own if not any(ipaddress.ip_address(address) in each for each in ranges))
+    known = [*chosen, *fit, LOOPBACK[wanted[0]]]
     found = (next((address for address in known if family(address) == each), "") for each in wanted)
     return tuple(filter(None, found))
 

@@ -217,7 +217,8 @@ class Registration:
         while True:
             delay = RENEW_SECONDS
             try:
-                await self._renew()
+                # After a gap in the network TCP waits as long again, and the node would be NotReady by then.
+                await asyncio.wait_for(self._renew(), RENEW_SECONDS)
             except StatusError as error:
                 self._lease = None
                 delay = 0.5

@@ -31,7 +31,7 @@ from navarch.machinery.errors import StatusError
 from navarch.netpol.enforcer import Enforcer, EnforcerConfig
 from navarch.netpol.rules import Settings
 from navarch.network.pod_network import PodNetwork
-from navarch.node import firewall, hardening, preload, runtime, shims
+from navarch.node import firewall, hardening, preload, renumbering, runtime, shims
 from navarch.node.config import STARTED, NodeConfig
 from navarch.node.gateway import Gateway
 from navarch.node.identity import IdentityFiles
@@ -175,16 +175,18 @@ class Node:
         self._membership = ControllerLoop(
             MembershipController(config, restart), client, informers, world, concurrency=1
         )
-        self._tidying: asyncio.Task[None] | None = None
+        self._node_ips = node_ips
+        self._tasks: list[asyncio.Task[None]] = []
 
     async def start(self) -> None:
         layout = self._config.layout
         if self._config.spec.hardened:
             hardening.close_files(layout)
         await self._network.guard()
+        self._tasks.append(asyncio.create_task(self._follow_address()))
         await asyncio.to_thread(firewall.let_cluster_through, layout, self._config.api_port, self._config.network())
         await asyncio.gather(self._start_runtime(), self._wait_for_api())
-        self._tidying = asyncio.get_running_loop().create_task(self._tidy())
+        self._tasks.append(asyncio.create_task(self._tidy()))
         self._informers.start()
         await asyncio.gather(*(part.start() for part in self._parts))
         await self._membership.start()
@@ -193,8 +195,8 @@ class Node:
 
     async def stop(self) -> None:
         """Pods, rules and addresses stay as they are."""
-        if self._tidying:
-            self._tidying.cancel()
+        for task in self._tasks:
+            task.cancel()
         for part in (self._membership, *self._parts, self._informers):
             await part.stop()
         await self._client.close()
@@ -202,6 +204,10 @@ class Node:
     async def _start_runtime(self) -> None:
         await wait_until_ready(self.kubelet.cri, RUNTIME_SECONDS)
         await asyncio.to_thread(preload.load_pause, self._config.layout)
+
+    async def _follow_address(self) -> None:
+        await renumbering.wait(self._config, self._node_ips, self._world)
+        self._restart()
 
     async def _tidy(self) -> None:
         """Ends what the runtime has forgotten."""

@@ -34,13 +34,17 @@ class NodeConfig:
     """For a machine that has local nodes, the ranges of their addresses."""
 
     @property
+    def api_host(self) -> str:
+        return urlsplit(self.server).hostname or ""
+
+    @property
     def api_port(self) -> int:
         return urlsplit(self.server).port or 443
 
     def addresses(self) -> tuple[str, ...]:
         """Finds the node's addresses, in the order of the cluster's families: the chosen ones, else those of the link that
         leads to the API server."""
-        return hostname.node_ips(self.spec.families, self.node_ips, urlsplit(self.server).hostname or "")
+        return hostname.node_ips(self.spec.families, self.node_ips, self.api_host, self.spec.pod_cidrs)
 
     def network(self, node_ips: tuple[str, ...] = ()) -> NetworkConfig:
         spec, layout = self.spec, self.layout

@@ -34,6 +34,12 @@ def remove_network(config: NodeConfig) -> None:
     firewall.close(layout)
 
 
+def remove_routes_of_format_1(config: NodeConfig) -> None:
+    """Removes the guard routes of a cluster that was started with data of format 1. They lack the pod network's protocol."""
+    _quietly([program("ip"), "route", "delete", "unreachable", config.spec.pod_cidrs[0], "proto", "boot"])
+    _quietly([program("ip"), "route", "delete", config.spec.service_cidrs[0], "dev", "lo", "proto", "boot"])
+
+
 def remove_cgroups(layout: MachineLayout) -> None:
     if layout.cgroup_driver == SYSTEMD:
         _quietly(["systemctl", "stop", unit(layout.cgroups.folder())])
