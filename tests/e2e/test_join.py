@@ -248,6 +248,17 @@ def test_the_cluster_follows_its_first_machine_to_another_address(first: Machine
         assert f"of https://{first.address}:" in machine.join(line).stdout
 
 
+def test_pods_follow_their_node_into_another_range(first: Machine, near: Machine) -> None:
+    first.apply(pod("moves", nodeName="near"))
+    first.kubectl("wait", "--for=condition=Ready", "pod/moves", "--timeout=60s")
+    node = first.get("node", "near")
+    node["spec"] = {"podCIDR": "10.244.99.0/24", "podCIDRs": ["10.244.99.0/24", "fd00:10:244:99::/64"]}
+    first.kubectl("replace", "--force", "-f", "-", input=json.dumps(node))
+    processes.restart(near.place, processes.NODE)
+    wait_for("its address", lambda: first.get("pod", "moves")["status"]["podIP"].startswith("10.244.99."), 150)
+    first.kubectl("delete", "pod", "moves")
+
+
 def test_nodes_come_back_as_after_a_restart_of_their_machines(first: Machine, near: Machine) -> None:
     for machine in (near, first):
         machine.navarch("down", "--keep-data")

@@ -11,6 +11,7 @@ from dataclasses import replace
 
 from navarch.client.http import HttpClient
 from navarch.client.informer import InformerFactory
+from navarch.client.resources import NODES
 from navarch.cloud.nocloud.announcer import Announcer, AnnouncerConfig
 from navarch.controlloop.loop import ControllerLoop
 from navarch.dns.server import DnsConfig, DnsServer
@@ -28,6 +29,7 @@ from navarch.kubelet.cri import wait_until_ready
 from navarch.kubelet.volumes.provisioner import LocalProvisioner
 from navarch.machinery.clock import RealWorld, World
 from navarch.machinery.errors import StatusError
+from navarch.machinery.trees import get
 from navarch.netpol.enforcer import Enforcer, EnforcerConfig
 from navarch.netpol.rules import Settings
 from navarch.network.pod_network import PodNetwork
@@ -210,15 +212,25 @@ class Node:
         self._restart()
 
     async def _tidy(self) -> None:
-        """Ends what the runtime has forgotten."""
+        """Ends what the runtime has forgotten, and sandboxes that nobody can reach."""
         while True:
             await self._world.sleep(SHIMS_SECONDS)
             try:
-                known = [sandbox["id"] for sandbox in await self.kubelet.cri.sandboxes()]
+                sandboxes = await self.kubelet.cri.sandboxes()
+                known = [sandbox["id"] for sandbox in sandboxes]
                 if ended := await asyncio.to_thread(shims.end_forgotten, self._config.layout, known):
                     log.warning("the runtime had forgotten the shims of %s: they were ended", ", ".join(ended))
+                await self._stop_stranded({sandbox["metadata"]["uid"] for sandbox in sandboxes})
             except Exception as error:
-                log.warning("shims are not looked after: %s", error)
+                log.warning("sandboxes are not looked after: %s", error)
+
+    async def _stop_stranded(self, uids: set[str]) -> None:
+        """Stops the sandboxes of those pods whose addresses are another node's now. The kubelet makes new ones."""
+        cidrs = get(self._informers[NODES].get("", self._config.name) or {}, "spec", "podCIDRs") or ()
+        for sandbox in (self.kubelet.kubelet.runtime(uid).sandbox for uid in uids):
+            if sandbox and renumbering.is_stranded(sandbox.ips, cidrs, self._config.spec.pod_cidrs):
+                log.warning("the pod at %s starts anew: this node's range is %s now", sandbox.ips[0], ",".join(cidrs))
+                await self.kubelet.cri.stop_sandbox(sandbox.id)
 
     async def _wait_for_api(self) -> None:
         """A certificate that ran out while the machine was off may be replaced meanwhile, by a control plane beside the node."""

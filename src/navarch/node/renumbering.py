@@ -1,4 +1,4 @@
-"""Notices that a node's machine has got another address, as by DHCP or in another wireless network."""
+"""Notices that a node's machine has got another address, as by DHCP or in another wireless network, or its pods another range."""
 
 from __future__ import annotations
 
@@ -6,6 +6,7 @@ import asyncio
 import logging
 from collections.abc import Sequence
 from contextlib import suppress
+from ipaddress import ip_address, ip_network
 
 from navarch.host import hostname
 from navarch.kernel import addresses
@@ -23,6 +24,15 @@ def successors(config: NodeConfig, node_ips: Sequence[str]) -> set[str]:
         return set()
     new = set(hostname.uplink_addresses(config.api_host)).difference(node_ips)
     return new and new.intersection(config.addresses())
+
+
+def is_stranded(pod_ips: Sequence[str], node_cidrs: Sequence[str], cluster_cidrs: Sequence[str]) -> bool:
+    """Whether a pod has an address of a range that its node has lost: a Node that is deleted may register anew with another."""
+
+    def within(cidrs: Sequence[str]) -> set[str]:
+        return {ip for ip in pod_ips for cidr in cidrs if ip_address(ip) in ip_network(cidr, strict=False)}
+
+    return bool(node_cidrs and within(cluster_cidrs) - within(node_cidrs))
 
 
 async def wait(config: NodeConfig, node_ips: Sequence[str], world: World) -> None:
