@@ -50,6 +50,7 @@ def line(site: Site, first: Machine) -> str:
         site.router.ask(first.address, first.config.api_port)
     done = first.navarch("token", "create")
     assert f"open to this machine's network, at https://{first.address}:" in done.stderr
+    assert f"allow it as {first.config.api_address} now need {first.address}." in done.stderr
     first.up("--nodes", "2")
     assert first.process("control-plane") == before
     return done.stdout

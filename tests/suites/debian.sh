@@ -21,8 +21,8 @@ set -euo pipefail
 cd navarch
 trap '.venv/bin/navarch down --name "$name"' EXIT
 script/up --name "$name"
-before=$(pgrep -f "navarch.cli.main (node|controlplane)"); script/up --name "$name" >/dev/null
-[ "$before" = "$(pgrep -f 'navarch.cli.main (node|controlplane)')" ]                # again, and nothing happens
+before=$(pgrep -f "navarch.cli.main (agent|controlplane)"); script/up --name "$name" >/dev/null
+[ "$before" = "$(pgrep -f 'navarch.cli.main (agent|controlplane)')" ]                # again, and nothing happens
 navarch() { .venv/bin/navarch kubectl --name "$name" "$@"; }
 address=$(navarch get service ngx -o 'jsonpath={.spec.clusterIP}')
 .venv/bin/python -c "import urllib.request as u; assert b'nginx' in u.urlopen('http://$address/', timeout=60).read()"

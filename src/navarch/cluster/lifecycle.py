@@ -178,6 +178,7 @@ def load_images(nodes: Sequence[NodeConfig], progress: Progress) -> None:
         layouts = [node.layout for node in nodes]
         step.notes.append(_example_images(layouts))
         for layout in layouts[1:]:
+            step.waits_for = f"node {layout.number} to get the images that were loaded before it came"
             try:
                 preload.copy_loaded(layouts[0], layout)
             except RuntimeError as error:

@@ -240,7 +240,8 @@ class Node:
                 if await self._client.raw("GET", "/readyz") == "ok":
                     return
             except (StatusError, OSError) as error:
-                if told != (told := str(error).partition("\n")[0]):
+                lines = str(error).split("\n")  # /readyz lists its checks, with [-] before those that fail
+                if told != (told := next((line for line in lines if line.startswith("[-]")), lines[0])):
                     log.info("waiting for the API server at %s: %s", self._config.server, told)
                 if self._certificate.changed():
                     self._restart()

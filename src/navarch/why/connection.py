@@ -51,21 +51,36 @@ def _dns_name(trace: Trace) -> Iterator[Finding]:
         return
     host, found = trace.target.host, trace.lookup
     ours = not found.forwarded or found.service or _is_short_name(trace.facts, host)
-    if ours and not names.aliased(trace.source, host):
+    if ours and not names.in_hosts_file(trace.source, host):
         yield from _name_server(trace)
     if found.addresses:
         yield Finding("ok", f"{found.name} is {_some(found.addresses)}")
     elif found.forwarded and (found.service or not ours):
-        yield Finding("unknown", f"{found.name} is asked of servers outside the cluster", "ask again with its address")
+        hints = [meant] if not found.service and (meant := _meant(trace)) else []
+        yield Finding(
+            "unknown", f"{found.name} is asked of servers outside the cluster", "ask again with its address", hints
+        )
     elif not found.service:  # of a headless Service without addresses, its endpoints tell more
         remedy = f"see kubectl get services -n {trace.namespace}; one of another namespace is called NAME.NAMESPACE"
-        with suppress(Unknown):
-            for other in trace.facts.list(SERVICES, fieldSelector=f"metadata.name={host.partition('.')[0]}"):
-                if other["spec"]["type"] == "ExternalName":
-                    remedy = f"look at spec.externalName of Service {key_of(other)}"
-                else:
-                    remedy = f"Service {key_of(other)} is called {key_of(other).name}.{key_of(other).namespace}"
-        yield Finding("failed", f"{host} has no address for pods of namespace {trace.namespace}", remedy)
+        yield Finding(
+            "failed", f"{host} has no address for pods of namespace {trace.namespace}", _meant(trace) or remedy
+        )
+
+
+def _meant(trace: Trace) -> str:
+    """Says which Service or pod a name without an address may have meant; empty where there is none."""
+    host = trace.target.host
+    with suppress(Unknown):
+        for other in trace.facts.list(SERVICES, fieldSelector=f"metadata.name={host.partition('.')[0]}"):
+            if other["spec"]["type"] == "ExternalName":
+                return f"look at spec.externalName of Service {key_of(other)}"
+            return f"Service {key_of(other)} is called {key_of(other).name}.{key_of(other).namespace}"
+    with suppress(Unknown):
+        if trace.target_pod:
+            return (
+                f"a pod's name is not in DNS: use a Service, or ask about its address as pod/{host}:{trace.target.port}"
+            )
+    return ""
 
 
 def _is_short_name(facts: Facts, host: str) -> bool:
@@ -207,6 +222,8 @@ def _listens(trace: Trace, end: Destination) -> Finding:
     others = sorted({f"{each['port']}/{each['protocol']}" for each in sockets})
     use = "set the Service's targetPort to" if trace.proxied else "use"
     remedy = f"{use} a port that is open: {_some(others)}" if others else "no port of it is open: see kubectl logs"
+    if trace.loopback:
+        remedy = f"{trace.target.host} is the pod itself: reach another pod by the name of its Service"
     return Finding("failed", f"nothing in {end} listens on {port}", remedy)
 
 

@@ -7,11 +7,12 @@ from collections.abc import Sequence
 from contextlib import suppress
 from typing import NamedTuple
 
+from navarch.api.objects import pod_ips
 from navarch.api.well_known import SERVICE_NAME
 from navarch.client.resources import CONFIG_MAPS, ENDPOINT_SLICES, SERVICES
 from navarch.dns import answers, corefile, wire
 from navarch.dns.records import NAME_SERVER
-from navarch.kubelet.dns_config import NodeDns, dns_config
+from navarch.kubelet.dns_config import NodeDns, dns_config, hosts_file
 from navarch.machinery.types import Obj
 from navarch.why.engine import Facts, Unknown
 
@@ -64,9 +65,11 @@ def dns_service(facts: Facts) -> Obj | None:
     return facts.get(SERVICES, NAME_SERVER[1], NAME_SERVER[0])
 
 
-def aliased(pod: Obj, name: str) -> list[str]:
-    """Returns the addresses that a name has in the pod's spec.hostAliases."""
-    return [each["ip"] for each in pod["spec"].get("hostAliases") or () if name in (each.get("hostnames") or ())]
+def in_hosts_file(pod: Obj, name: str) -> list[str]:
+    """Returns the addresses that a name has in the pod's hosts file: localhost, its own name, and spec.hostAliases."""
+    own = [] if pod["spec"].get("hostNetwork") else pod_ips(pod)
+    lines = (line.split("\t") for line in hosts_file(pod, own, DEFAULT_DOMAIN).splitlines())
+    return [address for address, *known in lines if name in known]
 
 
 def name_servers(pod: Obj, cluster_dns: str) -> list[str]:
@@ -76,7 +79,7 @@ def name_servers(pod: Obj, cluster_dns: str) -> list[str]:
 
 def look_up(facts: Facts, pod: Obj, name: str) -> Lookup:
     """Resolves a name as the pod would. The default Corefile stands in for one that is hidden or broken."""
-    if addresses := aliased(pod, name):
+    if addresses := in_hosts_file(pod, name):
         return Lookup(name, addresses)
     rules = corefile.parse(corefile.default_text(DEFAULT_DOMAIN))
     with suppress(Unknown, corefile.CorefileError):

@@ -21,7 +21,7 @@ GIVEN_LABELS = ("-hash", "/pod-name", "/pod-index", ZONE, REGION)
 
 def dns_policy(trace: Trace) -> Iterator[Finding]:
     """Checks that the source may ask for the name: policies about egress often forget that."""
-    if trace.target.kind != "name" or names.aliased(trace.source, trace.target.host):
+    if trace.target.kind != "name" or names.in_hosts_file(trace.source, trace.target.host):
         return
     if service := names.dns_service(trace.facts):
         query = Trace(trace.facts, trace.source, Target("address", service["spec"]["clusterIP"], 53, "UDP"))
@@ -39,7 +39,7 @@ def ingress(trace: Trace) -> Iterator[Finding]:
 
 
 def _judge(trace: Trace, direction: Direction) -> Iterator[Finding]:
-    facts, destinations = trace.facts, trace.destinations
+    facts, destinations = trace.facts, () if trace.loopback else trace.destinations
     dns_ips: Sequence[str] = ()
     if trace.service and key_of(trace.service) == NAME_SERVER and not any(each.pod for each in destinations):
         dns_ips = trace.addresses  # the nodes' own servers: policies see the Service's address
@@ -54,6 +54,8 @@ def _judge(trace: Trace, direction: Direction) -> Iterator[Finding]:
         policies = [*cluster_wide, *facts.list(NETWORK_POLICIES, key_of(subject).namespace)] if subject else []
         if not policies or not (source := trace.source_for(end.address)):
             continue
+        if direction == "ingress":
+            source = trace.masqueraded(end) or source
         pods = [trace.source, *filter(None, [end.pod])]
         spaces = {key_of(pod).namespace for pod in pods} | set(NAME_SERVER[:1] if dns_ips else ())
         verdict = evaluate(
@@ -81,6 +83,9 @@ def _denied(trace: Trace, direction: Direction, rule: Rule, end: Destination, is
         return Finding(
             "failed", f"{rule.path} of {policies} denies {what}", "put a rule that accepts it before that one"
         )
+    if direction == "ingress" and (node := trace.masqueraded(end)):
+        reason = f"by this address it comes from the node {node}, for which no rule of {policies} allows {what}"
+        return Finding("failed", reason, "use the Service's name, by which the pod keeps its own address")
     if direction == "ingress":
         peer = f"from {_pods_like(trace.source)}"
     elif is_dns:

@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from functools import cached_property
+from ipaddress import ip_address
 from typing import Literal, NamedTuple
+from urllib.parse import urlsplit
 
 from navarch.api.objects import labels_of, node_addresses, pod_ips
 from navarch.api.well_known import ZONE
@@ -20,6 +22,7 @@ from navarch.why.engine import Facts, Unknown
 
 MAX_DESTINATIONS = 20
 """Endpoints that are looked at: each costs two requests."""
+DEFAULT_PORTS = {"http": 80, "https": 443}
 
 
 class Target(NamedTuple):
@@ -40,7 +43,10 @@ class Destination(NamedTuple):
 
 
 def parse_target(text: str, protocol: str) -> Target:
-    """Reads NAME:PORT, service/NAME:PORT, pod/[NAMESPACE/]NAME:PORT or ADDRESS:PORT. Raises ValueError."""
+    """Reads NAME:PORT, service/NAME:PORT, pod/[NAMESPACE/]NAME:PORT, ADDRESS:PORT or a URL. Raises ValueError."""
+    if "://" in text:
+        url = urlsplit(text)
+        text = f"{url.hostname or ''}:{url.port or DEFAULT_PORTS.get(url.scheme, '')}"
     host, _, port = text.lower().rpartition(":")
     if not (text.isascii() and port.isdecimal() and 0 < int(port) < 65536):
         raise ValueError(f"{text} does not end in the number of a port, as web:80 does")
@@ -86,8 +92,15 @@ class Trace:
         by_family = ([each for each in found if ip_family(each) == ip_family(own)] for own in pod_ips(self.source))
         return next(filter(None, by_family), found)
 
+    @property
+    def loopback(self) -> bool:
+        """Whether the connection stays inside the source."""
+        return any(ip_address(address).is_loopback for address in self.addresses)
+
     def source_for(self, address: str) -> str:
         """Returns the source's address in the family of another; empty where it has none."""
+        if self.loopback:
+            return address
         return next((own for own in pod_ips(self.source) if ip_family(own) == ip_family(address)), "")
 
     @cached_property
@@ -95,7 +108,7 @@ class Trace:
         """The Service that the target stands for."""
         if self.target.kind == "name" and self.lookup.service and not self.lookup.forwarded:
             return self.lookup.service
-        if self.target.kind == "pod" or self._pod_at(self.addresses[0], self.namespace):
+        if self.target.kind == "pod" or self.loopback or self._pod_at(self.addresses[0], self.namespace):
             return None
         for namespace in (self.namespace, ""):  # the user may have a right to the first alone
             for service in self.facts.list(SERVICES, namespace):
@@ -114,15 +127,35 @@ class Trace:
 
     def port_of(self, service: Obj, slices: Sequence[Obj] = ()) -> services.Port | None:
         """Returns what the proxy of the source's node makes of the connection, where it is one to this Service."""
+        return self._dialled(services.service_ports(service, slices, self._view, services.family_of(self.addresses[0])))
+
+    def _host_port(self) -> services.Port | None:
+        if self.service or self.target.kind == "pod" or self.loopback or self._owner(address := self.addresses[0]):
+            return None
+        there = self.facts.list(PODS, fieldSelector=f"spec.nodeName={node}") if (node := self._node_at(address)) else ()
+        return self._dialled(port for pod in there for port in services.host_ports(pod, services.family_of(address)))
+
+    def _dialled(self, ports: Iterable[services.Port]) -> services.Port | None:
         address, wanted = self.addresses[0], (self.target.protocol.lower(), self.target.port)
-        for port in services.service_ports(service, slices, self._view, services.family_of(address)):
+        for port in ports:
             front = port.front
-            if front[1:] == wanted and (front.address == address if front.address else self._is_node(address)):
+            if front[1:] == wanted and (front.address == address if front.address else self._node_at(address)):
                 return port
         return None
 
-    def _is_node(self, address: str) -> bool:
-        return any(address in node_addresses(node) for node in self.facts.list(NODES))
+    def _node_at(self, address: str) -> str:
+        return next((key_of(node).name for node in self.facts.list(NODES) if address in node_addresses(node)), "")
+
+    def masqueraded(self, end: Destination) -> str:
+        """Returns the node's address that a destination's policies see in place of the source's; empty where they see that."""
+        port = self.port_of(self.service) if self.service and self.proxied else None
+        if not port or port.kind is services.Kind.CLUSTER_IP or port.external is not None or not end.pod:
+            return ""
+        entry = self.node if port.front.address else self._node_at(self.addresses[0])
+        if entry == end.pod["spec"].get("nodeName"):
+            return ""
+        own = node_addresses(self.facts.get(NODES, entry) or {})
+        return next((ip for ip in own if ip_family(ip) == ip_family(end.address)), "")
 
     @cached_property
     def _view(self) -> services.NodeView:
@@ -155,6 +188,9 @@ class Trace:
         if self.service and self.proxied:
             port = self.port_of(self.service, self.slices)
             return port.endpoints if port else ()
+        with suppress(Unknown):  # then it counts as going to the node
+            if port := self._host_port():
+                return port.endpoints
         return [(address, self.target.port) for address in self.addresses]
 
     @cached_property
@@ -165,6 +201,8 @@ class Trace:
     def _owner(self, address: str) -> Obj | None:
         if self.target.kind == "pod":
             return self.target_pod
+        if self.loopback:
+            return self.source
         for endpoint in (endpoint for piece in self.slices for endpoint in backends.endpoints(piece)):
             if endpoint.address == address and (target := endpoint.target) and target.get("kind") == "Pod":
                 return self.facts.get(PODS, target.get("name", ""), target.get("namespace", ""))

@@ -23,12 +23,16 @@ PODS: dict[str, dict[str, Any]] = {
     "host": {"hostNetwork": True},
     "own-dns": {"dnsPolicy": "None", "dnsConfig": {"nameservers": ["192.0.2.53"]}},
     "web": {"nodeName": "hollow-1"},
-    "db": {},
+    "db": {"containers": [{"name": "db", "image": "app:1", "ports": [{"containerPort": 5432, "hostPort": 15432}]}]},
     "sick": {"hollow": {"ready": "false"}},
 }
 SERVICES: dict[str, dict[str, Any]] = {
     "web": {"clusterIP": "10.96.0.80"},
-    "db": {"selector": {"app": "db"}},
+    "db": {
+        "selector": {"app": "db"},
+        "type": "NodePort",
+        "ports": [{"port": 80, "targetPort": 8080, "nodePort": 30080}],
+    },
     "typo": {"selector": {"app": "wbe"}},
     "manual": {"selector": None},
     "sick": {"selector": {"app": "sick"}},
@@ -93,10 +97,12 @@ def shop() -> Iterator[Cluster]:
         client = cluster.client
         client.apply(OTHERS)
         client.apply(definition())
+        client.wait(lambda: "policy.networking.k8s.io" in str(client.raw("GET", "/apis")), 60)
         client.wait(lambda: client.apply(BAN))
         client.create(pod("pending", nodeSelector={"disk": "none"}))
         for name, spec in PODS.items():
-            made = pod(name, **{"nodeName": "hollow-0", **spec})
+            placed: dict[str, Any] = {"nodeName": "hollow-0", **spec}
+            made = pod(name, **placed)
             made["metadata"]["labels"] = {"app": name}
             client.create(made)
         for name, spec in SERVICES.items():
@@ -131,6 +137,12 @@ THROUGH = "unknown port: node hollow-1 runs no real containers"
         ("client web:80", THROUGH),
         ("pod/client svc/web.default.svc.cluster.local.:80", THROUGH),
         ("client alias:80", THROUGH),
+        ("client http://web/cart?id=1", THROUGH),
+        ("client redis://user@10.96.0.80:6379/0", "Service default/web has no port 6379/TCP"),
+        ("nameless localhost:80", "unknown port: node hollow-0"),
+        ("nameless http://[::1]", "unknown port: node hollow-0"),
+        ("nameless nameless:80", "unknown port: node hollow-0"),
+        ("client caged:80", "a pod's name is not in DNS"),
         ("client headless:8080", THROUGH),
         ("web local:80", THROUGH),
         ("web db:80", "unknown port: node hollow-0"),
@@ -177,6 +189,17 @@ def test_a_node_in_trouble_is_named(shop: Cluster, kind: str, status: str, said:
     shop.client.create(pod(name, nodeName=name))
     shop.client.patch("pods", name, {"status": {"podIP": address}}, subresource="status")
     assert f"failed route: node {name} {said}" in why(shop.kubeconfig, f"client {address}:80")[-1]
+
+
+def test_a_host_port_leads_to_its_pod(shop: Cluster) -> None:
+    node = shop.client.get("pods", "db")["status"]["hostIP"]
+    assert "web-only allows 5432/TCP to pod default/db" in why(shop.kubeconfig, f"client {node}:15432")[-1]
+
+
+def test_by_the_node_port_of_another_node_policies_see_that_node(shop: Cluster) -> None:
+    its, other = (shop.client.get("nodes", f"hollow-{n}")["status"]["addresses"][0]["address"] for n in (0, 1))
+    assert "unknown port" in why(shop.kubeconfig, f"web {its}:30080")[-1]
+    assert f"comes from the node {other}" in why(shop.kubeconfig, f"web {other}:30080")[-1]
 
 
 def test_a_user_learns_only_what_they_may_read(shop: Cluster) -> None:
