@@ -40,8 +40,11 @@ def existing(api: AdminApi) -> list[tuple[str, ...]]:
 
 
 def delete(api: AdminApi, token: str) -> None:
-    """Deletes a token, given whole or by its id. Raises OSError."""
-    api.request("DELETE", f"{SECRETS}/{PREFIX}{token.partition('.')[0]}")
+    """Deletes a token, given whole or by its id. Raises ClusterError and OSError."""
+    id = token.partition(".")[0]
+    if all(each[0] != id for each in existing(api)):
+        raise ClusterError(f"there is no token {id}; `navarch token list` shows those that there are")
+    api.request("DELETE", f"{SECRETS}/{PREFIX}{id}")
 
 
 def open_server(config: ClusterConfig, host: str) -> str:

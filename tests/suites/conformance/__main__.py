@@ -154,6 +154,8 @@ def main() -> None:
             cluster.up("--nodes", "3")
             for node in cluster.config.nodes:
                 cluster.kubectl("label", "node", node.name, f"topology.kubernetes.io/zone=zone-{node.layout.number}")
+            # Upstream leaves such a node out of topology hints, and its test takes for granted that no pod runs there.
+            cluster.kubectl("label", "node", cluster.config.node_name, "node-role.kubernetes.io/control-plane-")
             for path in prepared:
                 cluster.navarch("image", "load", str(path), timeout=600)
             text, passed = summary(test(cluster, made, focus or CONFORMANCE, skip))
