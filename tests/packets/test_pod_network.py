@@ -132,6 +132,16 @@ def test_a_node_is_answered_by_the_host_port_of_another(site: Site) -> None:
     assert [seen_as(far.host, address, port=80) for address in a.ips] == list(far.ips)
 
 
+def test_a_route_loop_with_the_gateway_ends_at_the_node(site: Site) -> None:
+    """Somebody's router sends pods' addresses to a node, whose default route leads back to it."""
+    a, router = site.add_node("a"), site.add_node("b")
+    router.host.ip(f"route add 10.244.9.0/24 via {a.ips[0]}")
+    a.host.ip(f"route replace default via {router.ips[0]}")
+    add_rules(a.host, "postrouting", "ip daddr 10.244.9.2 counter")
+    assert_refused(router.host, "10.244.9.2")
+    assert counted(a.host) == 0
+
+
 def test_addresses_that_nobody_holds_are_refused_and_never_leave(site: Site) -> None:
     a = site.add_node("a")
     add_rules(a.host, "postrouting", 'oifname "eth0" meta l4proto tcp counter')
