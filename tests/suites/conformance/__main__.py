@@ -85,11 +85,12 @@ def merged(archives: list[Path], target: Path) -> list[Path]:
 
 
 def with_bash(image: Image) -> Image:
-    """The image with another shell: that of Debian's busybox hands no variable on whose name has a dash."""
+    """Returns the image with bash as the first `sh` on the path: that of Debian's busybox hands no variable on whose name has a dash.
+    /bin/sh stays, since a test expects its words."""
     bash = debian.contents(["bash-static"])["bin/bash-static"]
     assert isinstance(bash, bytes)
     files = {**image.files, "usr/bin/bash-static": bash}
-    return dataclasses.replace(image, files=files, links={**image.links, "usr/bin/sh": "bash-static"})
+    return dataclasses.replace(image, files=files, links={**image.links, "usr/local/bin/sh": "/usr/bin/bash-static"})
 
 
 def packages() -> Iterator[str]:
