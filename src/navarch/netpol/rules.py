@@ -12,7 +12,7 @@ from collections import Counter, defaultdict
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import cache
-from typing import NamedTuple, TypeAlias
+from typing import NamedTuple, TypeAlias, TypeVar
 
 from navarch.netpol.evaluate import decide, rules_of
 from navarch.netpol.intervals import Interval, partition
@@ -28,6 +28,7 @@ from navarch.netpol.policies import (
     Rule,
 )
 
+T = TypeVar("T")
 Chains: TypeAlias = dict[str, tuple[str, ...]]
 FAMILIES = {"ip": IPV4, "ip6": IPV6}
 CLIENT, SERVER = "ct original {} saddr", "ct reply {} saddr"
@@ -37,6 +38,8 @@ NEIGHBOUR_DISCOVERY = (
 )
 MAX_COMBINATIONS, MAX_CHAINS = 200_000, 2_000
 """Of peers and ports, and of different lists of ports, for one pod and direction. One namespace must not take up the node's memory and time."""
+OVERLAPS = 50
+"""So many rules that cover one interval take as long to settle as one combination, and count as one."""
 
 
 class Settings(NamedTuple):
@@ -169,7 +172,7 @@ class _Compiler:
 
         peer = SERVER if self._direction == "egress" else CLIENT
         parts = {
-            peer.format(family): partition(whole, matches, lambda here: by_port(frozenset(here)))
+            peer.format(family): self._partition(whole, matches, lambda here: by_port(frozenset(here)))
             for family, whole in FAMILIES.items()
         }
         usual = Counter(verdict for each in parts.values() for _, verdict in each).most_common(1)[0][0]
@@ -212,7 +215,18 @@ class _Compiler:
     ) -> list[tuple[Interval, str]]:
         places = [(whole, match.place) for match in matches if not match.ports]
         places += [((p.first, p.last), match.place) for match in matches for p in match.ports if p.protocol == protocol]
-        return partition(whole, places, lambda here: self._first(rules, here))
+        return self._partition(whole, places, lambda here: self._first(rules, here))
+
+    def _partition(
+        self, whole: Interval, items: Iterable[tuple[Interval, T]], verdict_of: Callable[[Collection[T]], str]
+    ) -> list[tuple[Interval, str]]:
+        """Partitions within the limits: the work grows with the square of the items that overlap."""
+
+        def counted(here: Collection[T]) -> str:
+            self._count(len(here) // OVERLAPS)
+            return verdict_of(here)
+
+        return partition(whole, items, counted)
 
     def _first(self, rules: Sequence[Rule], places: Iterable[int]) -> str:
         return self._verdict_of(decide(rules[place] for place in sorted(places)))

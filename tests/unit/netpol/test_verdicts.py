@@ -72,9 +72,18 @@ def test_a_rule_that_is_not_understood_fails_closed(peer: Obj) -> None:
     assert parse(accept).problems[0].startswith("spec.egress[0]: ")
 
 
-def test_too_many_combinations_cut_off_only_their_own_pod(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(rules, "MAX_COMBINATIONS", 50)
-    large = policy("large", app("web"), ingress=[{"ports": [{"port": port} for port in range(1, 99)]}])
+@pytest.mark.parametrize(
+    "ingress",
+    [
+        [{"ports": [{"port": port} for port in range(1, 3000)]}],
+        [{"ports": [{"port": port, "endPort": 9000 - port}]} for port in range(1, 400)],
+        [*[{}] * 300, {"from": [{"ipBlock": {"cidr": f"10.0.{number}.0/32"}} for number in range(250)]}],
+    ],
+    ids=["many ports", "ports that overlap", "peers that overlap"],
+)
+def test_too_many_combinations_cut_off_only_their_own_pod(monkeypatch: pytest.MonkeyPatch, ingress: list[Obj]) -> None:
+    monkeypatch.setattr(rules, "MAX_COMBINATIONS", 2000)
+    large = policy("large", app("web"), ingress=ingress)
     ruleset = made.compiled(1, [large, FROM_WEB], PODS)
     assert [each.name for each in ruleset.oversized] == ["large"]
     assert f"{WEB} : drop, {DB} : goto peers-" in "".join(ruleset.chains["ingress"])
