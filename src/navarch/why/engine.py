@@ -6,6 +6,7 @@ A check is a pure function of `Facts`. Where it wants one that is not there yet,
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from itertools import groupby
 from typing import Any, Literal, NamedTuple, TypeVar
 from urllib.parse import quote, urlencode
 
@@ -91,10 +92,12 @@ def until_failure(findings: Iterable[Finding]) -> Iterator[Finding]:
 
 
 def lines(findings: Sequence[Finding]) -> Iterator[str]:
-    """Puts findings into words for a person."""
+    """Puts findings into words for a person. Checks in a row that find the same share a line."""
     width = max((len(finding.check) for finding in findings), default=0)
-    for finding in findings:
+    for _, alike in groupby(findings, lambda finding: finding._replace(check="")):
+        finding, *others = alike
         result = finding.result.upper() if finding.result == "failed" else finding.result
-        yield f"{result:<7}  {finding.check:<{width}}  {finding.reason}"
+        also = ", ".join(other.check for other in others if other.check != finding.check)
+        yield f"{result:<7}  {finding.check:<{width}}  {finding.reason}" + (f" (also: {also})" if also else "")
         for more in (*finding.details, *([f"remedy: {finding.remedy}"] if finding.remedy else ())):
             yield " " * (width + 11) + more

@@ -7,6 +7,7 @@ from typing import Any
 import pytest
 from tests.support.objects import pod
 
+from navarch.why.engine import Finding, lines
 from navarch.why.pod import explain
 
 REFUSED = {"type": "PodScheduled", "status": "False", "message": "0/2 nodes are available: 2 node(s) were too hot."}
@@ -22,3 +23,11 @@ def test_what_a_scheduler_elsewhere_has_said_is_told(scheduling: Any) -> None:
     waiting["status"] = {"conditions": [REFUSED]}
     (found,) = explain(answer, {}.get)
     assert (found.result, found.reason, found.details[0]) == ("failed", "is on no node", REFUSED["message"])
+
+
+def test_checks_that_find_the_same_share_a_line() -> None:
+    hidden = [Finding("unknown", "it is hidden", check=check) for check in ("dns", "egress", "route")]
+    assert [*lines([*hidden, Finding("ok", "it is open", check="port")])] == [
+        "unknown  dns     it is hidden (also: egress, route)",
+        "ok       port    it is open",
+    ]
