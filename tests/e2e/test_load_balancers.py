@@ -89,6 +89,7 @@ def test_the_machine_and_its_network_reach_the_pods_of_all_nodes(course: Cluster
 
 def test_ports_of_the_cluster_and_host_ports_are_not_lent(course: Cluster) -> None:
     assert NODE_ADDRESS not in expose(course, "api", course.config.api_port)
+    assert NODE_ADDRESS not in expose(course, "tunnel", course.config.nodes[0].network().tunnel_port)
     assert NODE_ADDRESS in expose(course, "early", 8081)
     container = {"name": "c", "image": "nginx", "ports": [{"containerPort": 80, "hostPort": 8081}]}
     spec = {"nodeName": course.config.node_name, "containers": [container]}

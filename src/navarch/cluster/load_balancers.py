@@ -30,6 +30,7 @@ class _ReservedPorts:
         layout, (first, last) = config.layout, NODE_PORT_RANGE
         self._own = {
             config.api_port,
+            config.nodes[0].network().tunnel_port,
             *layout.node_ports.values(),
             *layout.control_ports.values(),
             *range(first, last + 1),
