@@ -9,6 +9,7 @@ import sys
 from pathlib import Path
 
 from navarch.cluster import pki, state
+from navarch.node.layout import MachineLayout
 from navarch.testing.files import keep_pair, write, write_kubeconfig
 
 PATIENCE = 600.0
@@ -31,7 +32,7 @@ class ContainerCluster:
         except RuntimeError:
             self.stop()
             raise
-        config = state.load(self.name)
+        config = state.load(MachineLayout(name=self.name))
         assert config
         files, url = pki.paths(config), f"https://127.0.0.1:{config.api_port}"
         authority, admin = files.authority(), (files.admin.cert.read_bytes(), files.admin.key.read_bytes())
@@ -41,7 +42,7 @@ class ContainerCluster:
         write_kubeconfig(self._directory / "kubeconfig", url, authority[0], admin)
 
     def stop(self) -> None:
-        if state.load(self.name):
+        if state.load(MachineLayout(name=self.name)):
             self._navarch("down")
 
     def _navarch(self, command: str, *options: str) -> None:
