@@ -234,6 +234,8 @@ class FeatureGates(click.ParamType[str]):
 
     def convert(self, value: str, param: click.Parameter | None, ctx: click.Context | None) -> str:
         """Takes what some release has; whether this one has it is judged once the release is known."""
+        if not value:
+            return value
         from navarch.api import features
 
         wrong = ""
