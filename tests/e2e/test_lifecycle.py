@@ -21,6 +21,7 @@ from navarch.cluster import state
 from navarch.kubelet.configuration import KIND, VERSION
 from navarch.kubelet.cpu_manager import parse
 from navarch.node import shims
+from navarch.node.layout import MachineLayout
 from navarch.node.node_paths import KUBELET
 
 UNFRIENDLY = {
@@ -382,7 +383,7 @@ def test_a_cluster_whose_files_were_removed_by_hand_can_be_taken_down_and_made_a
 
 
 def test_a_tests_cluster_can_have_real_containers(network: Network, archives: Path) -> None:
-    before = state.all_clusters()
+    before = state.all_clusters(MachineLayout())
     with testing.Cluster(containers=True) as cluster:
         shell = ["sh", "-c", "echo ran; exec sleep 600"]
         pod = {"name": "c", "image": "busybox", "command": shell}
@@ -392,4 +393,4 @@ def test_a_tests_cluster_can_have_real_containers(network: Network, archives: Pa
         cluster.client.wait(lambda: cluster.client.get("pod", "a").get("status", {}).get("phase") == "Running")
         logs = (str(BIN / "kubectl"), "--kubeconfig", str(cluster.kubeconfig), "logs", "a")
         wait_for("it speaks", lambda: run(*logs).stdout == "ran\n")
-    assert state.all_clusters() == before
+    assert state.all_clusters(MachineLayout()) == before
