@@ -195,7 +195,7 @@ def down(place: MachineLayout, progress: Progress, keep_data: bool = False) -> b
     with progress.step("processes and containers ended", "containers to end"), ThreadPoolExecutor() as threads:
         list(threads.map(processes.stop_all, (node.layout for node in nodes[1:])))
         processes.stop_all(nodes[0].layout)
-    with progress.step("network, cgroups and files removed"):
+    with progress.step("network, cgroups and files removed", "images and volumes to be deleted"):
         if config:
             listen_address.release_address(config)
             if data_format.check(place.state) == 1:

@@ -54,7 +54,7 @@ from navarch.machinery.types import Obj
 
 
 class _Basis(NamedTuple):
-    """What nearly every part is made with."""
+    """The things that nearly every part is made with."""
 
     config: KubeletConfig
     socket: Path

@@ -49,7 +49,7 @@ class NodeView(Protocol):
 
 
 class Extras(NamedTuple):
-    """What other parts of the kubelet tell."""
+    """Facts that the server gets from other parts of the kubelet."""
 
     probe_counts: Callable[[], Iterable[tuple[tuple[str, ...], float]]]
     claims: Callable[[], Iterable[tuple[str, str, str]]]
