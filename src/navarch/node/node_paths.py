@@ -42,7 +42,7 @@ def show_on_machine(layout: MachineLayout) -> None:
     """Shows the folders in the machine's own mount namespace, where nobody else's are. What is mounted below them there appears in the cluster."""
     with _alone():
         for place, own in well_known(layout).items():
-            if place.exists() and not place.stat().st_nlink:  # of a cluster that was removed by hand
+            if _is_removed(place):
                 unmount_below(place)
             if not place.exists() or not (any(place.iterdir()) or mounts_below(place)):
                 _bind(own, place)
@@ -51,7 +51,7 @@ def show_on_machine(layout: MachineLayout) -> None:
 def hide_on_machine(layout: MachineLayout) -> None:
     with _alone():
         for place, own in well_known(layout).items():
-            if _shows(place, own):
+            if _shows(place, own) or _is_removed(place):
                 unmount_below(place)
 
 
@@ -59,6 +59,11 @@ def _alone() -> AbstractContextManager[None]:
     """One cluster at a time looks at the places and changes them, whatever its state root: what one binds or unmounts in the
     machine's namespace happens in those of all."""
     return exclusively(KUBELET.parent)
+
+
+def _is_removed(place: Path) -> bool:
+    """Whether a place shows the folder of a cluster that was removed by hand."""
+    return place.exists() and not place.stat().st_nlink
 
 
 def _shows(place: Path, own: Path) -> bool:
