@@ -107,6 +107,12 @@ def test_policy_local_keeps_the_clients_address_up_to_another_local_node(course:
     wait_for("nginx has seen the clients", lambda: clients(course, last, "local") == {*OWN, *NEIGHBOUR})
 
 
+def echo_replies(node: Host) -> int:
+    lines = node.run("cat", "/proc/net/snmp").stdout.splitlines()
+    names, counts = (line.split() for line in lines if line.startswith("Icmp:"))
+    return int(counts[names.index("OutEchoReps")])
+
+
 def test_a_pool_is_announced_and_moves_until_it_is_switched_off(course: Cluster, neighbour: Host) -> None:
     refused = course.navarch("up", "--load-balancer-pool", "192.0.2.0/24", check=False)
     assert f"uses {NODE_ADDRESS} already" in refused.stderr
@@ -127,6 +133,8 @@ def test_a_pool_is_announced_and_moves_until_it_is_switched_off(course: Cluster,
         run("ip", "link", "set", "client", "master", course.config.layout.link_bridge, "up")
         client.ip(f"address add {moving.rpartition('.')[0]}.250/24 dev eth0", "link set eth0 up")
         wait_for("the last node has it", lambda: moving in node.run("ip", "address").stdout)
+        before = echo_replies(node)  # the others have just started anew, and miss only whom they have heard
+        wait_for("the others have heard it", lambda: echo_replies(node) >= before + 8)
         with client.entered():
             visit(moving, 83)
             node.run(
