@@ -326,9 +326,9 @@ async def test_answers_that_nobody_takes_do_not_fill_memory() -> None:
     def large(request: Request) -> Response:
         return Response(200, [b"x" * 1_000_000] * 16)
 
-    crowded = await serve(large, "127.0.0.1", 0, limits=Limits(unread_bytes=40_000_000))
+    crowded = await serve(large, "127.0.0.1", 0, limits=Limits(unread_bytes=100_000_000))
     strangers: list[Client] = []
-    for _ in range(12):
+    for _ in range(20):  # room for several: the kernel may take some more for an earlier one at any time
         strangers.append(await Client.to(crowded))
         strangers[-1].writer.write(b"GET / HTTP/1.1\r\n\r\n")
         await strangers[-1].reader.readline()
@@ -336,8 +336,8 @@ async def test_answers_that_nobody_takes_do_not_fill_memory() -> None:
         reader.writer.write(b"GET / HTTP/1.1\r\n\r\n")
         assert len((await reader.answer())[2]) == 16_000_000
         reader.writer.close()
-    assert len(crowded.connections) < 12
-    assert sum(connection.buffered for connection in crowded.connections) <= 40_000_000
+    assert len(crowded.connections) < 20
+    assert sum(connection.buffered for connection in crowded.connections) <= 100_000_000
     await strangers[-1].reader.readuntil(b"\r\n\r\n")
     assert len(await strangers[-1].reader.readexactly(16_000_000)) == 16_000_000, "the latest is still waited for"
     await crowded.close(0)
