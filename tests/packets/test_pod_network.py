@@ -280,9 +280,12 @@ def test_a_node_is_silent_when_it_is_cut_off_and_not_when_its_process_ends(tmp_p
         b.stop()
         site.router.ip("link set to-far nomaster")
         wait_for("far is silent", lambda: a.silent)
+        a.stop()
+        a.start()
+        wait_for("a new process misses far too", lambda: len(a.silent) > 1)
         site.router.ip("link set to-far master wan")
         wait_for("far answers again", lambda: not a.silent[-1])
-        assert a.silent == [{"far"}, set()]
+        assert a.silent == [{"far"}, {"far"}, set()]
         wait_for("an event", lambda: "Node far does not answer over the pod network" in site.events("PeerSilent"))
 
 

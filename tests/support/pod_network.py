@@ -196,7 +196,7 @@ class Site(ExitStack):
             table="navarch-test",
             index=number,
             cni_dir=self._folder / name / "cni",
-            ipam_dir=self._folder / name / "ipam",
+            run_dir=self._folder / name,
             state_dir=self._folder / name,
             behind=behind,
             encrypted=self._encrypted,

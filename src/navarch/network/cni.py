@@ -31,7 +31,11 @@ def ports(config: NetworkConfig) -> set[str]:
 
 def conflist(config: NetworkConfig, me: Peer) -> bytes:
     ranges = [{"subnet": str(each)} for each in me.ranges]
-    ipam: dict[str, Any] = {"type": "host-local", "dataDir": str(config.ipam_dir), "ranges": [[r] for r in ranges]}
+    ipam: dict[str, Any] = {
+        "type": "host-local",
+        "dataDir": str(config.run_dir / "ipam"),
+        "ranges": [[r] for r in ranges],
+    }
     if (api := config.api_address) in me.ranges[0]:
         ranges[0]["rangeEnd"] = str(api - 1)
         ipam["routes"] = [{"dst": f"{api}/{api.max_prefixlen}", "gw": str(me.gateways[0])}]

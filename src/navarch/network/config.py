@@ -39,7 +39,8 @@ class NetworkConfig:
     index: int
     """Tells the clusters of one machine apart. Other machines may have another for the same cluster."""
     cni_dir: Path
-    ipam_dir: Path
+    run_dir: Path
+    """The folder for what holds until the machine boots: pods' addresses, and which nodes have been heard."""
     state_dir: Path
     """The node's own folder, where its private key is kept."""
     behind: str = ""

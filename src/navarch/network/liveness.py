@@ -6,7 +6,7 @@ It counts unanswered requests, not time: a process that was starved has asked no
 from __future__ import annotations
 
 import heapq
-from collections.abc import Container, Iterable
+from collections.abc import Container, Iterable, Mapping
 from dataclasses import dataclass
 
 from navarch.network.peers import Peer
@@ -31,8 +31,9 @@ class _Target:
 
 
 class Liveness:
-    def __init__(self) -> None:
-        self._targets: dict[str, _Target] = {}
+    def __init__(self, heard: Mapping[str, str] | None = None) -> None:
+        """`heard` is what the node's last process knew."""
+        self._targets = {name: _Target(gateway, heard=True) for name, gateway in (heard or {}).items()}
         self._asked: list[_Target] = []
         self._round = 0
 
@@ -60,6 +61,11 @@ class Liveness:
             each.asked_in = self._round
         unproven = [each.neighbour for each in self._asked if each.neighbour and not each.heard]
         return [each.gateway for each in self._asked] + unproven
+
+    @property
+    def heard(self) -> dict[str, str]:
+        """The nodes that have ever answered, each with the address at which it did."""
+        return {name: each.gateway for name, each in self._targets.items() if each.heard}
 
     @property
     def silent(self) -> frozenset[str]:

@@ -11,6 +11,7 @@ from navarch.client.informer import InformerFactory
 from navarch.client.interface import Client
 from navarch.client.resources import NODES, SERVICE_CIDRS
 from navarch.controlloop.event_recorder import Recorder
+from navarch.host import config_file
 from navarch.kernel.canary import Canary
 from navarch.kernel.echo import Echo
 from navarch.kernel.nft import NftError
@@ -32,6 +33,8 @@ ROUND_SECONDS = 0.5
 RETRY_SECONDS = 2.0
 RESYNC_SECONDS = 300.0
 """For damage of which the kernel sends no news, such as a changed setting."""
+HEARD = "heard-nodes.json"
+"""The file by which the next process misses a node that it has never heard itself."""
 
 
 class PodNetwork:
@@ -46,7 +49,10 @@ class PodNetwork:
         self._sync_due, self._report_due = asyncio.Event(), asyncio.Event()
         self._canary = Canary(config.nft_table, world, self._sync_due.set)
         self._datapath = Datapath(config, self._canary)
-        self._liveness = Liveness()
+        self._heard: dict[str, str] = {}
+        with suppress(OSError):
+            self._heard = config_file.read(config.run_dir / HEARD, dict[str, str]) or {}
+        self._liveness = Liveness(self._heard)
         self._applied: Applied | None = None
         self._failure = ""
         self._filtered = False
@@ -152,6 +158,10 @@ class PodNetwork:
                 self._emit("Normal", "LinkFiltered", "The link to other nodes drops addresses of pods; VXLAN is used")
             if (silent := self._liveness.silent) != self._silent:
                 self._tell_silent(silent)
+            if (heard := self._liveness.heard) != self._heard:
+                with suppress(OSError):  # the next round tries again
+                    config_file.write(self._config.run_dir / HEARD, heard)
+                    self._heard = heard
 
     # -- what others learn
 

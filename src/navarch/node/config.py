@@ -58,7 +58,7 @@ class NodeConfig:
             table=layout.table,
             index=layout.index,
             cni_dir=layout.state / "cni",
-            ipam_dir=layout.run / "ipam",
+            run_dir=layout.run,
             state_dir=layout.state,
             behind=self.behind,
             encrypted=spec.encrypted,

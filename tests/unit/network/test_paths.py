@@ -28,7 +28,7 @@ CONFIG = NetworkConfig(
     table="navarch-test",
     index=0,
     cni_dir=Path("/cni"),
-    ipam_dir=Path("/ipam"),
+    run_dir=Path("/"),
     state_dir=Path("/state"),
 )
 KEYS = [base64.b64encode(bytes([i] * 32)).decode() for i in range(5)]
