@@ -19,7 +19,7 @@ from navarch.client.resources import EVENTS, NETWORK_POLICIES, PODS, SERVICE_ACC
 from navarch.kernel import iproute, nft, sysctl
 from navarch.machinery.clock import RealWorld
 from navarch.machinery.types import Obj
-from navarch.netpol import enforcer
+from navarch.netpol import enforcer, rules
 from navarch.netpol.enforcer import Enforcer, EnforcerConfig
 from navarch.testing.inprocess import api_server, until
 
@@ -131,6 +131,19 @@ async def test_a_restart_leaves_no_gap_and_a_flush_is_repaired(node: Node, monke
     nft.apply("flush ruleset")
     await until("the tables are back", lambda: families() == before)
     assert answered(friend, SERVER[0]) and dropped(stranger, SERVER[0])
+
+
+async def test_a_pod_over_the_budget_is_cut_off_until_the_policy_goes(
+    node: Node, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(rules, "MAX_STEPS", 500)
+    _, friend, _ = await node.run_three()
+    large = policy("large", app("server"), ingress=[{"ports": [{"port": port} for port in range(1, 600)]}])
+    await node.client.create(NETWORK_POLICIES, large, "default")
+    assert (await node.event("too large together"))["reason"] == "NotEnforced"
+    assert dropped(friend, SERVER[0])
+    await node.client.delete(NETWORK_POLICIES, "large", "default")
+    await until("it is let in", lambda: not dropped(friend, SERVER[0]))
 
 
 async def test_a_reused_address_inherits_no_rights(node: Node) -> None:

@@ -67,9 +67,12 @@ def cluster_policy(name: str, **spec: Any) -> Obj:
 NODES = [node(number) for number in (1, 2, 3)]
 
 
+def inventory(pods: Iterable[Obj], namespaces: Iterable[Obj] = ()) -> Inventory:
+    return Inventory(map(pod_of, pods), namespaces, map(node_of, NODES), [dns_pod(DNS_IPS)])
+
+
 def compiled(node: int, policies: Iterable[Obj], pods: Iterable[Obj], namespaces: Iterable[Obj] = ()) -> Ruleset:
-    inventory = Inventory(map(pod_of, pods), namespaces, map(node_of, NODES), [dns_pod(DNS_IPS)])
-    return compile_rules(settings(node), [parse(each) for each in policies], inventory)
+    return compile_rules(settings(node), [parse(each) for each in policies], inventory(pods, namespaces))
 
 
 def add_addresses(host: Host, link: str, ips: tuple[str, str]) -> None:

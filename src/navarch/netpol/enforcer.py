@@ -20,7 +20,7 @@ from navarch.netpol import sandboxes
 from navarch.netpol.inventory import dns_pod, numbers_of, pod_of
 from navarch.netpol.policies import Policy
 from navarch.netpol.reports import Reports
-from navarch.netpol.rules import MAX_CHAINS, MAX_COMBINATIONS, Ruleset, Settings, compile_rules
+from navarch.netpol.rules import Ruleset, Settings, compile_rules
 from navarch.netpol.sandboxes import Sandbox
 from navarch.netpol.table import Table
 from navarch.netpol.view import View
@@ -40,8 +40,8 @@ NO_SOURCE_GUARD = (
     "drop the capability NET_RAW of pods, or use a kernel with CONFIG_NF_TABLES_BRIDGE"
 )
 OVERSIZED = (
-    f"the policies of a pod make more than {MAX_COMBINATIONS} combinations of peers and ports, or {MAX_CHAINS} "
-    "different lists of ports, so all are denied: use fewer rules, or ranges"
+    "the policies of a namespace are too large together, so pods that this one selects are cut off: "
+    "use fewer rules, peers and ports, or ranges"
 )
 
 
@@ -65,6 +65,7 @@ class Enforcer:
         self.metrics = self._reports.metrics
         self._sandboxes: list[Sandbox] = []
         self._saved: list[Sandbox] = []
+        self._ruleset = Ruleset()
         self._unprotected: set[int] = set()
         self._tasks: list[asyncio.Task[None]] = []
 
@@ -128,9 +129,12 @@ class Enforcer:
         settings, ruleset, lacks = self._settings, Ruleset(), list[str]()
         if policies:
             certain = dns_pod(settings.dns_ips), *(sandbox.as_pod(settings.node_name) for sandbox in present)
-            ruleset = await asyncio.to_thread(compile_rules, settings, policies, self._view.inventory(certain))
+            ruleset = await asyncio.to_thread(
+                compile_rules, settings, policies, self._view.inventory(certain), self._ruleset
+            )
             if not _filter_bridges(settings.pod_cidrs):
                 lacks.append(NO_BRIDGE_NETFILTER)
+        self._ruleset = ruleset
         self._unprotected = ruleset.selected if lacks else set()
         await self._filter.write(ruleset)
         try:

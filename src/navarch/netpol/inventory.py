@@ -8,19 +8,23 @@ from __future__ import annotations
 import socket
 from bisect import bisect_left, bisect_right
 from collections import defaultdict
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from functools import cached_property
-from typing import NamedTuple
+from typing import NamedTuple, TypeAlias
 
 from navarch.api import objects
 from navarch.machinery.names import Address, Network, parse_cidr, parse_ip
 from navarch.machinery.types import Obj
 from navarch.netpol.intervals import Interval, subtract
-from navarch.netpol.policies import NAMESPACE_NAME, Block, NamedPort, Nodes, Peer, Pods, PortRange, Rule
+from navarch.netpol.policies import LAST_PORT, NAMESPACE_NAME, Block, Nodes, Peer, Pods, PortRange, Rule
 
 IPV4: Interval = (0, 2**32 - 1)
 IPV6: Interval = (2**32, 2**32 + 2**128 - 1)
 DNS_PORT = 53
+MAX_PORTS_OF_NAME = 8
+"""Each container of a pod may use a name anew, and the namespaces that connect to it pay for that."""
+NamedPorts: TypeAlias = tuple[tuple[str, str, int], ...]
+"""Protocol, name and number, sorted."""
 
 
 def numbers_of(addresses: Iterable[str]) -> tuple[int, ...]:
@@ -46,8 +50,7 @@ class Pod(NamedTuple):
     namespace: str
     labels: Mapping[str, str]
     addresses: tuple[int, ...]
-    named_ports: tuple[tuple[str, str, int], ...]
-    """Protocol, name and number."""
+    named_ports: NamedPorts
     node: str = ""
     claim: tuple[bool, str] = (True, "")
     """Of two pods that name one address, the greater claim holds it: not being deleted, then being younger."""
@@ -65,11 +68,12 @@ def pod_of(obj: Obj) -> Pod:
     meta, spec = obj["metadata"], obj["spec"]
     sidecars = [each for each in spec.get("initContainers") or () if each.get("restartPolicy") == "Always"]
     ports = [port for container in (*spec["containers"], *sidecars) for port in container.get("ports") or ()]
+    named = {(port.get("protocol", "TCP"), port["name"], port["containerPort"]) for port in ports if port.get("name")}
     return Pod(
         meta["namespace"],
         objects.labels_of(obj),
         () if spec.get("hostNetwork") else numbers_of(objects.pod_ips(obj)),
-        tuple((port.get("protocol", "TCP"), port["name"], port["containerPort"]) for port in ports if port.get("name")),
+        tuple(sorted(named)),
         spec.get("nodeName", ""),
         (not objects.is_deleting(obj), meta.get("creationTimestamp") or ""),
     )
@@ -86,17 +90,22 @@ def node_of(obj: Obj) -> Node:
 
 def dns_pod(cluster_ips: Iterable[str]) -> Pod:
     """Returns the pod that policies expect cluster DNS to be. Here it is a part of the nodes."""
-    ports = ("UDP", "dns", DNS_PORT), ("TCP", "dns-tcp", DNS_PORT)
+    ports = ("TCP", "dns-tcp", DNS_PORT), ("UDP", "dns", DNS_PORT)
     return Pod("kube-system", {"k8s-app": "kube-dns"}, numbers_of(cluster_ips), ports)
 
 
 def ports_of(rule: Rule, destination: Pod | None) -> tuple[PortRange, ...]:
     """Returns a rule's ports as numbers. A name means what the destination says, or nothing."""
     named = destination.named_ports if destination else ()
-    return (
-        *(port for port in rule.ports if isinstance(port, PortRange)),
-        *(PortRange(protocol, port, port) for protocol, name, port in named if NamedPort(protocol, name) in rule.ports),
-    )
+    ports: list[PortRange] = []
+    for port in rule.ports:
+        if isinstance(port, PortRange):
+            ports.append(port)
+        else:
+            first, end = bisect_left(named, (*port, 0)), bisect_right(named, (*port, LAST_PORT))
+            found = named[first : min(end, first + MAX_PORTS_OF_NAME)]
+            ports += [PortRange(protocol, number, number) for protocol, _, number in found]
+    return tuple(ports)
 
 
 class Inventory:
@@ -107,52 +116,63 @@ class Inventory:
     ) -> None:
         ordered = *sorted(pods, key=lambda pod: pod.claim), *certain
         self.pods = {address: pod for pod in ordered for address in pod.addresses}
-        self._ordered = sorted(self.pods)
+        self._naming = sorted(address for address, pod in self.pods.items() if pod.named_ports)
         self._nodes = list(nodes)
         labels = {each["metadata"]["name"]: objects.labels_of(each) for each in namespaces}
         names = {pod.namespace for pod in ordered}
         self._namespaces = {name: {**labels.get(name, {}), NAMESPACE_NAME: name} for name in names}
         self._by_label = defaultdict[tuple[str, str], list[int]](list)
-        self._selected: dict[tuple[str, str], list[int]] = {}
+        self._selected: dict[str, frozenset[int]] = {}
+        self._intervals: dict[frozenset[int], list[Interval]] = {}
         for address, pod in self.pods.items():
             for label in {*pod.labels.items(), *self._namespaces[pod.namespace].items()}:
                 self._by_label[label].append(address)
 
-    def select(self, pods: Pods) -> Sequence[int]:
-        """Returns the addresses of the selected pods."""
-        key = str(pods.namespaces), str(pods.pods)
-        if key not in self._selected:
-            indexed = (self._by_label[label] for selector in pods for label in selector.exact().items())
-            self._selected[key] = [
+    def select(self, peer: Pods | Nodes) -> frozenset[int]:
+        """Returns the addresses of the selected pods or nodes."""
+        if isinstance(peer, Nodes):
+            return frozenset(a for node in self._nodes if peer.selector.matches(node.labels) for a in node.addresses)
+        if (key := str(peer)) not in self._selected:
+            self._selected[key] = frozenset(
                 address
-                for address in min(indexed, key=len, default=self.pods)
-                if pods.pods.matches((pod := self.pods[address]).labels)
-                and pods.namespaces.matches(self._namespaces[pod.namespace])
-            ]
+                for address in self.candidates(peer)
+                if peer.pods.matches((pod := self.pods[address]).labels)
+                and peer.namespaces.matches(self._namespaces[pod.namespace])
+            )
         return self._selected[key]
 
-    def within(self, interval: Interval) -> Sequence[int]:
-        """Returns the addresses in an interval that pods have."""
-        return self._ordered[bisect_left(self._ordered, interval[0]) : bisect_right(self._ordered, interval[1])]
+    def candidates(self, pods: Pods) -> Collection[int]:
+        """Returns the addresses that `select` has to look at."""
+        indexed = (self._by_label[label] for selector in pods for label in selector.exact().items())
+        return min(indexed, key=len, default=self.pods)
+
+    def naming_ports(self, interval: Interval) -> Sequence[int]:
+        """Returns the addresses in an interval of the pods that have named ports."""
+        return self._naming[bisect_left(self._naming, interval[0]) : bisect_right(self._naming, interval[1])]
 
     def peers_of(self, rule: Rule) -> list[Interval]:
         """Returns the addresses that a rule is about. One that denies pods also denies those that are not known yet."""
         if not rule.peers:
             return [IPV4, IPV6]
-        found = [interval for peer in rule.peers for interval in self._addresses(peer)]
-        if rule.action == "Deny" and any(isinstance(peer, Pods) for peer in rule.peers):
-            found += self._unclaimed
+        found = [interval for peer in rule.peers for interval in self.intervals_of(peer)]
+        if rule.denies_pods:
+            found += self.unclaimed
         return subtract(found)
 
     @cached_property
-    def _unclaimed(self) -> list[Interval]:
-        return subtract((each for node in self._nodes for each in node.pod_ranges), ((a, a) for a in self.pods))
+    def unclaimed(self) -> frozenset[Interval]:
+        """The addresses that nodes may give to new pods."""
+        ranges = (each for node in self._nodes for each in node.pod_ranges)
+        return frozenset(subtract(ranges, ((a, a) for a in self.pods)))
 
-    def _addresses(self, peer: Peer) -> list[Interval]:
-        match peer:
-            case Block(network, exceptions):
-                return subtract([_interval(network)], map(_interval, exceptions))
-            case Nodes(selector):
-                return [(a, a) for node in self._nodes if selector.matches(node.labels) for a in node.addresses]
-            case Pods():
-                return [(address, address) for address in self.select(peer)]
+    @cached_property
+    def named_ports(self) -> frozenset[tuple[int, NamedPorts]]:
+        return frozenset((address, pod.named_ports) for address, pod in self.pods.items() if pod.named_ports)
+
+    def intervals_of(self, peer: Peer) -> Sequence[Interval]:
+        if isinstance(peer, Block):
+            whole = [_interval(peer.network)]
+            return subtract(whole, map(_interval, peer.exceptions)) if peer.exceptions else whole
+        if (addresses := self.select(peer)) not in self._intervals:
+            self._intervals[addresses] = subtract((a, a) for a in addresses)
+        return self._intervals[addresses]

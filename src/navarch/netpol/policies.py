@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from enum import IntEnum
+from functools import cached_property
 from typing import Literal, NamedTuple, TypeAlias
 
 from navarch.machinery.names import Network, loose_ip, parse_cidr
@@ -39,6 +40,9 @@ class PolicyName(NamedTuple):
 class Pods(NamedTuple):
     namespaces: LabelSelector
     pods: LabelSelector
+
+    def __str__(self) -> str:
+        return f"{self.namespaces};{self.pods}"
 
 
 class Nodes(NamedTuple):
@@ -77,8 +81,30 @@ class Rule:
     peers: tuple[Peer, ...] = ()
     ports: tuple[PortRange | NamedPort, ...] = ()
 
+    @property
+    def size(self) -> int:
+        exceptions = sum(len(peer.exceptions) for peer in self.peers if isinstance(peer, Block))
+        return 1 + len(self.peers) + exceptions + len(self.ports)
 
-@dataclass(frozen=True, slots=True, eq=False)
+    @property
+    def names_ports(self) -> bool:
+        return any(isinstance(port, NamedPort) for port in self.ports)
+
+    @property
+    def denies_pods(self) -> bool:
+        return self.action == "Deny" and any(isinstance(peer, Pods) for peer in self.peers)
+
+
+class Summary(NamedTuple):
+    """How large some rules are, and what they need to know of the cluster."""
+
+    size: int
+    selectors: tuple[Pods | Nodes, ...]
+    names_ports: bool
+    denies_pods: bool
+
+
+@dataclass(frozen=True, eq=False)
 class Policy:
     name: PolicyName
     tier: Tier = Tier.NETWORK_POLICY
@@ -88,6 +114,18 @@ class Policy:
     """For each direction that it applies to."""
     problems: list[str] = field(default_factory=list[str])
     """What was not understood, and what is done instead."""
+
+    @cached_property
+    def summaries(self) -> Mapping[Direction, Summary]:
+        return {
+            direction: Summary(
+                sum(rule.size for rule in rules),
+                tuple(peer for rule in rules for peer in rule.peers if not isinstance(peer, Block)),
+                any(rule.names_ports for rule in rules),
+                any(rule.denies_pods for rule in rules),
+            )
+            for direction, rules in self.rules.items()
+        }
 
 
 def name_of(obj: Obj) -> PolicyName:

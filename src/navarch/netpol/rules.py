@@ -9,19 +9,23 @@ from __future__ import annotations
 
 import hashlib
 from collections import Counter, defaultdict
-from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, field
 from functools import cache
 from typing import NamedTuple, TypeAlias, TypeVar
 
+from navarch.netpol.budget import CHAIN, COMPARISON, MAX_STEPS, OVERLAP, Budget, OverBudget
 from navarch.netpol.evaluate import decide, rules_of
 from navarch.netpol.intervals import Interval, partition
 from navarch.netpol.inventory import DNS_PORT, IPV4, IPV6, Inventory, Pod, numbers_of, ports_of, text_of
 from navarch.netpol.policies import (
     LAST_PORT,
     PEERS_FIELD,
+    Block,
     Direction,
-    NamedPort,
+    Nodes,
+    Pods,
     Policy,
     PolicyName,
     PortRange,
@@ -36,10 +40,6 @@ ALLOW = "return"
 NEIGHBOUR_DISCOVERY = (
     "icmpv6 type { nd-neighbor-solicit, nd-neighbor-advert, mld-listener-report, mld2-listener-report }"
 )
-MAX_COMBINATIONS, MAX_CHAINS = 200_000, 2_000
-"""Of peers and ports, and of different lists of ports, for one pod and direction. One namespace must not take up the node's memory and time."""
-OVERLAPS = 50
-"""So many rules that cover one interval take as long to settle as one combination, and count as one."""
 
 
 class Settings(NamedTuple):
@@ -58,6 +58,16 @@ class Blame(NamedTuple):
     path: str
 
 
+class _Compiled(NamedTuple):
+    """What the policies of a pod come to in one direction."""
+
+    verdict: str | None
+    """Where its connections are judged; None if the budget ran out after `steps`."""
+    steps: float
+    chains: Chains
+    counters: dict[str, Blame]
+
+
 @dataclass(slots=True)
 class Ruleset:
     chains: Chains = field(default_factory=Chains)
@@ -66,34 +76,38 @@ class Ruleset:
     selected: set[int] = field(default_factory=set[int])
     """The addresses of the node's pods that some policy applies to."""
     oversized: set[PolicyName] = field(default_factory=set[PolicyName])
-    """Policies that together exceed the limits for a pod, which is cut off instead."""
+    """The policies of pods that are cut off, because the budget of their namespace is spent."""
+    compiled: dict[Hashable, _Compiled] = field(default_factory=dict[Hashable, _Compiled])
+    """The parts that the next ruleset may reuse, by all that they depend on."""
 
 
-class _Match(NamedTuple):
+@dataclass(frozen=True, slots=True, eq=False)
+class _Match:
     """A rule that applies to a peer: its place among the pod's rules, and its ports there; none means all."""
 
     place: int
     ports: tuple[PortRange, ...]
 
 
-class _TooLarge(Exception):
-    pass
+def compile_rules(
+    settings: Settings, policies: Collection[Policy], inventory: Inventory, previous: Ruleset | None = None
+) -> Ruleset:
+    """Returns the node's chains. An address on its bridge that is no known pod's is cut off.
 
-
-def compile_rules(settings: Settings, policies: Collection[Policy], inventory: Inventory) -> Ruleset:
-    """Returns the node's chains. An address on its bridge that is no known pod's is cut off."""
-    ruleset = Ruleset()
-    local = {address: pod for address, pod in sorted(inventory.pods.items()) if pod.node == settings.node_name}
+    What has not changed since `previous` is not compiled again; the result is the same without it."""
+    ruleset, known = Ruleset(), dict(previous.compiled) if previous else {}
+    local, by_namespace = defaultdict[str, set[int]](set), defaultdict[str, list[Policy]](list)
+    for address, pod in inventory.pods.items():
+        if pod.node == settings.node_name:
+            local[pod.namespace].add(address)
+    for policy in sorted(policies, key=lambda policy: policy.name):
+        by_namespace[policy.name.namespace].append(policy)
     for direction in PEERS_FIELD:
-        selecting = defaultdict[int, list[Policy]](list)
-        for policy in policies:
-            if direction in policy.rules:
-                for address in local.keys() & inventory.select(policy.subject):
-                    selecting[address].append(policy)
-        ruleset.selected.update(selecting)
-        compiler = _Compiler(settings, inventory, direction, ruleset)
-        verdicts = {address: compiler.verdict(pod, tuple(selecting[address])) for address, pod in local.items()}
-        ruleset.chains[direction] = tuple(_by_pod(direction, verdicts))
+        verdicts: dict[int, str] = {}
+        for name, addresses in local.items():
+            applying = [policy for policy in (*by_namespace[""], *by_namespace[name]) if direction in policy.rules]
+            verdicts |= _Namespace(settings, inventory, direction, ruleset, known).verdicts(addresses, applying)
+        ruleset.chains[direction] = tuple(_by_pod(direction, dict(sorted(verdicts.items()))))
     allowed = _name("allowed", [ruleset.chains[direction] for direction in PEERS_FIELD])
     ruleset.sets[allowed] = "typeof ct id; size 65536; flags dynamic, timeout; timeout 10s;"
     ruleset.chains |= _hooks(settings.bridge, allowed)
@@ -135,36 +149,109 @@ def _by_pod(direction: Direction, verdicts: Mapping[int, str]) -> Iterator[str]:
     yield "drop"
 
 
-class _Compiler:
-    """Adds the chains of one direction to a ruleset. They are named by their content, so equal ones are shared."""
+class _Namespace:
+    """Adds the chains of one namespace and direction to a ruleset, as far as one budget goes."""
 
-    def __init__(self, settings: Settings, inventory: Inventory, direction: Direction, ruleset: Ruleset) -> None:
-        self._settings, self._inventory, self._ruleset = settings, inventory, ruleset
+    def __init__(
+        self,
+        settings: Settings,
+        inventory: Inventory,
+        direction: Direction,
+        ruleset: Ruleset,
+        known: dict[Hashable, _Compiled],
+    ) -> None:
+        self._settings, self._inventory, self._ruleset, self._known = settings, inventory, ruleset, known
         self._direction: Direction = direction
-        self._verdicts: dict[object, str] = {}
-        self._peers_of, self._verdict_of = cache(inventory.peers_of), cache(self._by_rule)
-        self._chains: Chains = {}
-        self._combinations = 0
+        self._budget = Budget(MAX_STEPS)
+        self._selectors: set[str] = set()
+        self._inputs: dict[Policy, Hashable] = {}
+        self._verdicts: dict[Hashable, str] = {}
 
-    def verdict(self, pod: Pod, policies: tuple[Policy, ...]) -> str:
-        """Returns where the connections of a pod with these policies are judged."""
-        key = policies, pod.named_ports if self._direction == "ingress" else ()
-        if key not in self._verdicts:
-            self._chains, self._combinations = {}, 0
+    def verdicts(self, addresses: set[int], policies: Sequence[Policy]) -> dict[int, str]:
+        """Returns where the connections of each address are judged. The pods with the smallest policies go first."""
+        selecting = self._selecting(addresses, policies)
+        self._ruleset.selected.update(selecting)
+        sizes = {policy: policy.summaries[self._direction].size for policy in policies}
+        verdicts = dict.fromkeys(addresses, ALLOW)
+        for address in sorted(selecting, key=lambda each: (sum(sizes[policy] for policy in selecting[each]), each)):
             try:
-                self._verdicts[key] = self._by_peer(pod, rules_of(policies, self._direction))
-                self._ruleset.chains |= self._chains
-            except _TooLarge:
-                self._verdicts[key] = "drop"
-                self._ruleset.oversized.update(policy.name for policy in policies)
-        return self._verdicts[key]
+                verdicts[address] = self._verdict(self._inventory.pods[address], tuple(selecting[address]))
+            except OverBudget:
+                verdicts[address] = "drop"
+                self._ruleset.oversized.update(policy.name for policy in selecting[address])
+        return verdicts
+
+    def _selecting(self, addresses: set[int], policies: Sequence[Policy]) -> Mapping[int, Sequence[Policy]]:
+        """Returns the policies of each address that has some. If that alone spends the budget, any may have all."""
+        selecting = defaultdict[int, list[Policy]](list)
+        try:
+            for policy in policies:
+                for address in addresses & self._select(policy, policy.subject):
+                    selecting[address].append(policy)
+        except OverBudget:
+            return dict.fromkeys(addresses, policies)
+        return selecting
+
+    def _select(self, policy: Policy, peer: Pods | Nodes) -> frozenset[int]:
+        """Selects, and pays for the search if the selector is the namespace's own."""
+        if policy.name.namespace and isinstance(peer, Pods):
+            requirements = 1 + sum(len(selector.requirements) for selector in peer)
+            self._budget.spend(requirements)
+            if (text := str(peer)) not in self._selectors:
+                self._selectors.add(text)
+                self._budget.spend(len(self._inventory.candidates(peer)) * requirements * COMPARISON)
+        return self._inventory.select(peer)
+
+    def _verdict(self, pod: Pod, policies: tuple[Policy, ...]) -> str:
+        """Pays once for pods that are alike, and as much for chains that are reused as for new ones."""
+        by_name = self._direction == "ingress" and any(policy.summaries["ingress"].names_ports for policy in policies)
+        alike = policies, pod.named_ports if by_name else ()
+        if alike in self._verdicts:
+            return self._verdicts[alike]
+        self._budget.spend(len(policies) * COMPARISON)
+        key = self._settings, self._direction, alike, tuple(map(self._inputs_of, policies))
+        compiled = self._known.get(key)
+        if compiled is None or (compiled.verdict is None and compiled.steps <= self._budget.left):
+            compiled = _Compiler(self._settings, self._inventory, self._direction, self._budget.left).run(pod, policies)
+        self._known[key] = self._ruleset.compiled[key] = compiled
+        self._budget.spend(compiled.steps)
+        assert compiled.verdict is not None
+        self._ruleset.chains |= compiled.chains
+        self._ruleset.counters |= compiled.counters
+        self._verdicts[alike] = compiled.verdict
+        return compiled.verdict
+
+    def _inputs_of(self, policy: Policy) -> Hashable:
+        """Returns all that `_Compiler` learns from the inventory for a policy's rules."""
+        if policy not in self._inputs:
+            summary = policy.summaries[self._direction]
+            self._inputs[policy] = (
+                tuple(self._select(policy, peer) for peer in summary.selectors),
+                self._inventory.unclaimed if summary.denies_pods else None,
+                self._inventory.named_ports if summary.names_ports and self._direction == "egress" else None,
+            )
+        return self._inputs[policy]
+
+
+class _Compiler:
+    """Makes the chains of one pod and direction. They are named by their content, so equal ones are shared."""
+
+    def __init__(self, settings: Settings, inventory: Inventory, direction: Direction, max_steps: float) -> None:
+        self._settings, self._inventory, self._budget = settings, inventory, Budget(max_steps)
+        self._direction: Direction = direction
+        self._verdict_of = cache(self._by_rule)
+        self._chains: Chains = {}
+        self._counters: dict[str, Blame] = {}
+
+    def run(self, pod: Pod, policies: Sequence[Policy]) -> _Compiled:
+        with suppress(OverBudget):
+            self._budget.spend(sum(policy.summaries[self._direction].size for policy in policies))
+            verdict = self._by_peer(pod, rules_of(policies, self._direction))
+            return _Compiled(verdict, self._budget.spent, self._chains, self._counters)
+        return _Compiled(None, self._budget.spent, {}, {})
 
     def _by_peer(self, pod: Pod, rules: Sequence[Rule]) -> str:
-        matches: list[tuple[Interval, _Match]] = []
-        for place, rule in enumerate(rules):
-            found = [(peers, _Match(place, ports)) for peers, ports in self._targets(pod, rule)]
-            self._count(len(found))
-            matches += found
+        matches = [found for place, rule in enumerate(rules) for found in self._matches(pod, place, rule)]
 
         @cache
         def by_port(here: frozenset[_Match]) -> str:
@@ -179,16 +266,22 @@ class _Compiler:
         dns = self._to_dns(rules, matches) if rules and self._direction == "egress" else ()
         return self._chain("peers", [*dns, *_lookups(parts, text_of, usual)], usual)
 
-    def _targets(self, pod: Pod, rule: Rule) -> Iterator[tuple[Interval, tuple[PortRange, ...]]]:
+    def _matches(self, pod: Pod, place: int, rule: Rule) -> Iterator[tuple[Interval, _Match]]:
         """Yields a rule's peers with their ports, whose names are looked up at the destination."""
-        ports = ports_of(rule, pod if self._direction == "ingress" else None)
-        if ports or not rule.ports:
-            yield from ((peers, ports) for peers in self._peers_of(rule))
-        if self._direction == "egress" and any(isinstance(port, NamedPort) for port in rule.ports):
-            for peers in self._peers_of(rule):
-                for address in self._inventory.within(peers):
-                    if (theirs := ports_of(rule, self._inventory.pods[address])) != ports:
-                        yield (address, address), theirs
+        for peer in rule.peers:
+            self._budget.spend(1 if isinstance(peer, Block) else len(self._inventory.intervals_of(peer)))
+        if rule.denies_pods:
+            self._budget.spend(len(self._inventory.unclaimed))
+        peers, match = self._inventory.peers_of(rule), cache(_Match)
+        usual = match(place, ports_of(rule, pod if self._direction == "ingress" else None))
+        if usual.ports or not rule.ports:
+            yield from ((interval, usual) for interval in peers)
+        if self._direction == "egress" and rule.names_ports:
+            for interval in peers:
+                for address in self._inventory.naming_ports(interval):
+                    self._budget.spend(len(rule.ports))
+                    if (theirs := ports_of(rule, self._inventory.pods[address])) != usual.ports:
+                        yield (address, address), match(place, theirs)
 
     def _to_dns(self, rules: Sequence[Rule], matches: Sequence[tuple[Interval, _Match]]) -> Iterator[str]:
         """Yields the rules for queries that a node answers: they are judged as they were before translation."""
@@ -202,7 +295,7 @@ class _Compiler:
                 yield f"{query} meta l4proto {protocol.lower()} ct original proto-dst {DNS_PORT} {verdict}"
 
     def _by_port(self, rules: Sequence[Rule], matches: Collection[_Match]) -> str:
-        self._count(sum(len(match.ports) or 1 for match in matches))
+        self._budget.spend(sum(len(match.ports) or 1 for match in matches))
         parts = {
             f"meta l4proto {name.lower()} ct reply proto-src": self._port_verdicts(rules, matches, name, (0, LAST_PORT))
             for name in sorted({port.protocol for match in matches for port in match.ports})
@@ -220,10 +313,10 @@ class _Compiler:
     def _partition(
         self, whole: Interval, items: Iterable[tuple[Interval, T]], verdict_of: Callable[[Collection[T]], str]
     ) -> list[tuple[Interval, str]]:
-        """Partitions within the limits: the work grows with the square of the items that overlap."""
+        """Partitions within the budget: the work grows with the square of the items that overlap."""
 
         def counted(here: Collection[T]) -> str:
-            self._count(len(here) // OVERLAPS)
+            self._budget.spend(len(here) * OVERLAP)
             return verdict_of(here)
 
         return partition(whole, items, counted)
@@ -236,8 +329,8 @@ class _Compiler:
             return ALLOW
         blame = Blame(rule.policies, self._direction, rule.path)
         name = _name("deny", blame)
-        self._ruleset.counters[name] = blame
-        self._ruleset.chains[name] = (f'counter name "{name}" drop',)
+        self._counters[name] = blame
+        self._chains[name] = (f'counter name "{name}" drop',)
         return f"goto {name}"
 
     def _chain(self, prefix: str, rules: list[str], otherwise: str) -> str:
@@ -245,13 +338,10 @@ class _Compiler:
             return otherwise
         content = *rules, otherwise
         name = _name(prefix, content)
+        if name not in self._chains:
+            self._budget.spend(CHAIN)
         self._chains[name] = content
         return f"goto {name}"
-
-    def _count(self, combinations: int) -> None:
-        self._combinations += combinations
-        if self._combinations > MAX_COMBINATIONS or len(self._chains) > MAX_CHAINS:
-            raise _TooLarge
 
 
 def _lookups(

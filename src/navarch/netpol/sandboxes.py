@@ -58,7 +58,7 @@ def load(path: Path) -> list[Sandbox]:
     """Returns what was saved. Where that is lost, the status of pods tells their addresses."""
     try:
         return [
-            Sandbox(uid, Pod(namespace, labels, (), tuple(map(tuple, ports))), tuple(ips), port, mac)
+            Sandbox(uid, Pod(namespace, labels, (), tuple(sorted(map(tuple, ports)))), tuple(ips), port, mac)
             for uid, (namespace, labels, _, ports, *_), ips, port, mac in orjson.loads(path.read_bytes())
         ]
     except FileNotFoundError:

@@ -82,11 +82,53 @@ def test_a_rule_that_is_not_understood_fails_closed(peer: Obj) -> None:
     ids=["many ports", "ports that overlap", "peers that overlap"],
 )
 def test_too_many_combinations_cut_off_only_their_own_pod(monkeypatch: pytest.MonkeyPatch, ingress: list[Obj]) -> None:
-    monkeypatch.setattr(rules, "MAX_COMBINATIONS", 2000)
+    monkeypatch.setattr(rules, "MAX_STEPS", 2000)
     large = policy("large", app("web"), ingress=ingress)
     ruleset = made.compiled(1, [large, FROM_WEB], PODS)
     assert [each.name for each in ruleset.oversized] == ["large"]
     assert f"{WEB} : drop, {DB} : goto peers-" in "".join(ruleset.chains["ingress"])
+
+
+def test_pods_share_the_budget_of_their_namespace_and_of_no_other(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(rules, "MAX_STEPS", 2000)
+    ingress = [{"ports": [{"port": port} for port in range(1, 600)]}]
+    homes = {"a": "greedy", "b": "greedy", "c": "other"}
+    pods = [made.pod(name, 1, number, home) for number, (name, home) in enumerate(homes.items(), 2)]
+    policies = [parse(policy(name, app(name), home, ingress=ingress)) for name, home in homes.items()]
+    ruleset = rules.compile_rules(made.settings(1), policies, made.inventory(pods))
+    assert [each.name for each in ruleset.oversized] == ["b"]
+    assert not rules.compile_rules(made.settings(1), policies, made.inventory(pods[1:]), ruleset).oversized
+
+
+def test_selectors_count_even_if_they_find_nobody(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(rules, "MAX_STEPS", 2000)
+    pods = [*PODS, *(made.pod("far", 2, number) for number in range(2, 99))]
+    nobody = [{"podSelector": {"matchExpressions": [{"key": f"k{i}", "operator": "Exists"}]}} for i in range(50)]
+    as_peers = [policy("a", app("web"), ingress=[{"from": nobody}])]
+    as_subjects = [policy(f"p{i}", each, ingress=[]) for i, each in enumerate(nobody)]
+    for policies in (as_peers, as_subjects):
+        assert f"{WEB} : drop" in "".join(made.compiled(1, policies, pods).chains["ingress"])
+
+
+def test_a_pod_that_is_no_peer_has_nothing_compiled_again() -> None:
+    policies = [parse(FROM_WEB)]
+    before = rules.compile_rules(made.settings(1), policies, made.inventory(PODS))
+    after = rules.compile_rules(made.settings(1), policies, made.inventory([*PODS, made.pod("new", 1, 4)]), before)
+    (name,) = (name for name in before.chains if name.startswith("peers-"))
+    assert after.chains[name] is before.chains[name]
+
+
+@pytest.mark.parametrize("budget", [500, rules.MAX_STEPS])
+def test_reused_rules_equal_new_ones_while_pods_change(monkeypatch: pytest.MonkeyPatch, budget: int) -> None:
+    monkeypatch.setattr(rules, "MAX_STEPS", budget)
+    for seed in range(30):
+        cluster, ruleset = RandomCluster(seed), None
+        policies = [parse(each) for each in cluster.policies]
+        for place, pod in enumerate([*RandomCluster(-seed - 1).pods, made.pod("new", 3, 9, "z")]):
+            cluster.pods[place : place + 1] = [pod]
+            inventory = made.inventory(cluster.pods, cluster.namespaces.values())
+            ruleset = rules.compile_rules(made.settings(1), policies, inventory, ruleset)
+            assert ruleset.chains == rules.compile_rules(made.settings(1), policies, inventory).chains, seed
 
 
 def test_the_rules_are_those_of_the_golden_file() -> None:
