@@ -50,7 +50,6 @@ def line(site: Site, first: Machine) -> str:
         site.router.ask(first.address, first.config.api_port)
     done = first.navarch("token", "create")
     assert f"open to this machine's network, at https://{first.address}:" in done.stderr
-    assert f"allow it as {first.config.api_address} now need {first.address}." in done.stderr
     first.up("--nodes", "2")
     assert first.process("control-plane") == before
     return done.stdout
@@ -242,11 +241,12 @@ def test_the_cluster_follows_its_first_machine_to_another_address(first: Machine
     old, first.address = first.address, "192.0.2.99"
     first.host.ip(f"address delete {old}/24 dev eth0", f"address add {first.address}/24 dev eth0")
     first.host.ip("route replace default via 192.0.2.1")
-    for kind, name in (("node", first.config.node_name), ("endpointslice", "kubernetes")):
-        wait_for(f"the {kind} has it", lambda kind=kind, name=name: first.address in str(first.get(kind, name)))
+    wait_for("the node has it", lambda: first.address in str(first.get("node", first.config.node_name)))
     line = first.navarch("token", "create").stdout
     for machine in (near, far):
         assert f"of https://{first.address}:" in machine.join(line).stdout
+    (endpoint,) = first.get("endpointslice", "kubernetes")["endpoints"]
+    assert endpoint["addresses"] == [first.config.api_address], "network policies name it, so it must not move"
 
 
 def test_pods_follow_their_node_into_another_range(first: Machine, near: Machine) -> None:

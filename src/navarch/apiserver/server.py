@@ -303,10 +303,6 @@ class ApiServer:
         if isinstance(core.store, EncryptedStore):
             self._rewriting = asyncio.create_task(core.store.rewrite())
 
-    def advertise(self, address: str) -> None:
-        """Has the Service `kubernetes` lead to another address of this server."""
-        self._system_objects.advertise(address)
-
     async def stop(self) -> None:
         self.core.progress.stopping = True
         self._flow_statuses.stop()

@@ -36,7 +36,7 @@ def create(name: str, state_root: Path, run_root: Path, ttl: float, address: str
 
     An API server that listens on the loopback address only is first opened to this machine's network, without a restart.
     """
-    from navarch.cluster import discovery, listen_address, pki
+    from navarch.cluster import discovery, pki
 
     needs_root("`navarch token create`")
     with explained(), locked(state_root, lambda line: click.echo(line, err=True)):
@@ -47,8 +47,6 @@ def create(name: str, state_root: Path, run_root: Path, ttl: float, address: str
             click.echo(
                 f"The API server is now open to this machine's network, at {server} (`{closing}` closes it).", err=True
             )
-            if (endpoint := listen_address.advertised(existing(name, state_root, run_root))) != config.api_address:
-                click.echo(f"Network policies that allow it as {config.api_address} now need {endpoint}.", err=True)
         token = tokens.create(AdminApi.of(config), time.time() + ttl if ttl else None, description)
     click.echo("Run this as root on the other machine:", err=True)
     ca_cert_hash = discovery.ca_cert_hash(pki.paths(config).ca_cert.read_bytes())

@@ -37,10 +37,9 @@ REFRESH_SECONDS = 3600.0
 
 def server_config(config: ClusterConfig, paths: pki.Paths) -> ApiServerConfig:
     """Raises BadFile."""
-    advertised = listen_address.advertised(config)
     server = ApiServerConfig(
         flags={
-            "advertise-address": advertised,
+            "advertise-address": config.api_address,
             "bind-address": config.bind_address,
             "secure-port": str(config.api_port),
             "service-cluster-ip-range": ",".join(config.spec.service_cidrs),
@@ -49,7 +48,7 @@ def server_config(config: ClusterConfig, paths: pki.Paths) -> ApiServerConfig:
         features=features.parse(config.feature_gates, config.runtime_config, config.kubernetes_version),
         service_cidrs=config.spec.service_cidrs,
         node_port_range=NODE_PORT_RANGE,
-        advertise_address=advertised,
+        advertise_address=config.api_address,
         free_node_ports=config.free_node_ports,
         advertise_port=config.api_port,
         client_ca_pem=paths.ca_cert.read_bytes(),
@@ -153,5 +152,4 @@ class ControlPlaneProcess:
         if config.bind_address != self._config.bind_address:
             await api.listener.move(listen_address.addresses(config))
         self._config = config
-        api.server.advertise(await asyncio.to_thread(listen_address.advertised, config))
         await self._publish(api.server)

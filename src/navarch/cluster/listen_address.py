@@ -1,7 +1,8 @@
 """The addresses of a cluster's API server: for clients of this machine by default, and for pods always.
 
 Pods reach it through the Service `kubernetes`, whose endpoint cannot be a loopback address. So the machine has one more
-address, the last of the pod range, on its loopback device.
+address, the last of the pod range, on its loopback device. It stays the endpoint when the server is opened to others or
+the machine gets another address, since network policies name it.
 """
 
 from __future__ import annotations
@@ -21,12 +22,6 @@ def addresses(config: ClusterConfig) -> list[str]:
     if config.bind_address == ANY:
         return [EVERYWHERE[family] for family in sorted({4, *config.spec.families})]
     return list(dict.fromkeys([LOOPBACK, config.bind_address, config.api_address]))
-
-
-def advertised(config: ClusterConfig) -> str:
-    """The endpoint of the Service `kubernetes`: what others reach where there may be others."""
-    found = ipaddress.ip_address(config.nodes[0].addresses()[0] if config.bind_address == ANY else config.bind_address)
-    return config.api_address if found.is_loopback or found.version != config.spec.families[0] else str(found)
 
 
 def hold_address(config: ClusterConfig) -> None:

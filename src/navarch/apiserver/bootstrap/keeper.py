@@ -40,7 +40,6 @@ class SystemObjectKeeper:
     def __init__(self, core: Core, client: Client) -> None:
         self._core = core
         self._client = client
-        self._address = core.config.advertise_address
         self._due = asyncio.Event()
         self._task: asyncio.Task[None] | None = None
         self._keys: set[str] = set()
@@ -57,10 +56,6 @@ class SystemObjectKeeper:
         if self._task is not None:
             self._task.cancel()
 
-    def advertise(self, address: str) -> None:
-        self._address = address
-        self._due.set()
-
     def _changed(self, entry: Entry | None, previous: Entry | None) -> None:
         if previous is not None and previous.key in self._keys:
             self._due.set()
@@ -71,7 +66,7 @@ class SystemObjectKeeper:
             await self._core.world.sleep(PAUSE_SECONDS)
             self._due.clear()
             try:
-                await system_objects.keep(self._core, self._client, self._address)
+                await system_objects.keep(self._core, self._client)
             except (StatusError, OSError) as error:
                 log.warning("objects of the system are not all there: %s", error)
                 await self._core.world.sleep(RETRY_SECONDS)

@@ -50,17 +50,17 @@ async def ensure(core: Core, client: Client) -> None:
         )
     await _policy(core, client)
     await apiservices.ensure(core, client)
-    await keep(core, client, core.config.advertise_address)
+    await keep(core, client)
 
 
-async def keep(core: Core, client: Client, address: str) -> None:
-    """Creates or mends what has to be right at any time, not at a start alone. `address` is the advertised one."""
+async def keep(core: Core, client: Client) -> None:
+    """Creates or mends what has to be right at any time, not at a start alone."""
     await _namespaces(core, client)
     today = rfc3339(core.world.now())[:10]
     await _create(core, client, CONFIG_MAPS, {"metadata": {"name": TRACKING}, "data": {"since": today}}, "kube-system")
     await asyncio.gather(flowcontrol.ensure(core, client), client_ca.ensure(core, client))
     await _service_range(core, client)
-    await _kubernetes_service(core, client, address)
+    await _kubernetes_service(core, client, core.config.advertise_address)
 
 
 async def _namespaces(core: Core, client: Client) -> None:
