@@ -248,6 +248,15 @@ def test_host_ports(net: ThreeNodes, protocol: str) -> None:
         assert ask(net, "a", "127.0.0.1", 81, protocol).server == "a1"
 
 
+def test_a_host_port_takes_no_address_of_others(net: ThreeNodes) -> None:
+    port = {"containerPort": TARGET_PORT, "hostPort": TARGET_PORT, "hostIP": net.addresses["b1"]}
+    pod = {"spec": {"containers": [{"ports": [port]}]}, "status": {"podIPs": [{"ip": net.addresses["a1"]}]}}
+    net.tables["a"].claim(Owner("Pod", Key("default", "a1")), host_ports(pod, net.family))
+    net.sync("a")
+    for client in ("a", "a2"):
+        assert net.hosts[client].ask(net.addresses["b1"], TARGET_PORT, timeout=20).server == "b1"
+
+
 def sctp_init(port: int) -> bytes:
     """Makes the first packet of an association (RFC 9260), which a kernel without SCTP sockets can forward too."""
     header, chunk = struct.pack("!HHI", port + 1, port, 0), struct.pack("!BBHIIHHI", 1, 0, 20, 7, 65535, 1, 1, 1)

@@ -127,6 +127,8 @@ def port_chains(settings: Settings, port: Port) -> list[Chain]:
         return f"meta mark set {index} goto to-{maps_of(port.front)[1]}"
 
     usual = pick(port.endpoints, _masquerade(port)) if port.serving else "goto refuse"
+    if port.kind is Kind.HOST_PORT and port.front.address:  # a pod may name anybody's address as its hostIP
+        usual = f"fib daddr type local {usual}"
     rules = (usual,)
     if port.serving and port.external is not None:
         rules = (f'iifname "{settings.bridge}" {usual}', f"fib saddr type local {usual}", pick(port.external, 0))

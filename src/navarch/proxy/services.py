@@ -54,9 +54,9 @@ class Kind(IntEnum):
 
     CLUSTER_IP = 0
     NODE_PORT = 1
-    HOST_PORT = 2
-    LOAD_BALANCER = 3
-    EXTERNAL_IP = 4
+    LOAD_BALANCER = 2
+    EXTERNAL_IP = 3
+    HOST_PORT = 4
 
 
 class Affinity(NamedTuple):

@@ -147,6 +147,16 @@ def test_of_two_services_with_one_external_ip_the_older_has_it_until_it_goes() -
         assert claims.winner(port.front) == winner
 
 
+def test_a_host_port_does_not_take_the_address_of_a_service() -> None:
+    _, port = ports_of(service(ADDRESS, externalIPs=["192.0.2.9"]))
+    wanted = {"containerPort": 80, "hostPort": port.front.port, "hostIP": "192.0.2.9"}
+    pod = {"spec": {"containers": [{"ports": [wanted]}]}, "status": {"podIPs": [{"ip": "10.244.0.9"}]}}
+    claims = Claims()
+    claims.replace(Owner("Pod", Key("default", "a")), host_ports(pod, IPV4))
+    claims.replace(Owner("Service", Key("default", "a")), [port])
+    assert claims.winner(port.front) == port
+
+
 def with_endpoints(count: int, address: str = ADDRESS) -> list[Port]:
     return ports_of(service(address), *map(endpoint, range(100, 100 + count)))
 
