@@ -26,6 +26,7 @@ class NoObjects:
     """A cluster that has namespaces and nothing in them."""
 
     revision = 1
+    synced = True
 
     def _nothing(self, *key: str) -> tuple[()]:
         return ()
@@ -92,7 +93,8 @@ async def name_server(address: str = "192.0.2.80", host: str = HOST) -> AsyncGen
 
 
 @asynccontextmanager
-async def cluster_dns(api: Api, directory: Path, **options: Any) -> AsyncGenerator[Client]:
+async def cluster_dns(api: Api, directory: Path, start: bool = True, **options: Any) -> AsyncGenerator[Client]:
+    """Without `start` it only listens, as on a node that waits for its API server."""
     async with name_server() as upstream:
         (directory / "resolv.conf").write_text(f"nameserver {HOST}\n")
         config = DnsConfig(
@@ -107,9 +109,9 @@ async def cluster_dns(api: Api, directory: Path, **options: Any) -> AsyncGenerat
         )
         informers = InformerFactory(api, RealWorld())
         server = DnsServer(config, api, informers, RealWorld())
-        await server.start()
+        await (server.start() if start else server.listen())
         try:
-            yield Client(server.port, upstream)
+            yield Client(server, upstream)
         finally:
             await server.stop()
             await informers.stop()
@@ -118,8 +120,8 @@ async def cluster_dns(api: Api, directory: Path, **options: Any) -> AsyncGenerat
 class Client:
     """Asks like a resolver: over UDP, or over TCP."""
 
-    def __init__(self, port: int, upstream: Example) -> None:
-        self.port, self.upstream = port, upstream
+    def __init__(self, server: DnsServer, upstream: Example) -> None:
+        self.server, self.port, self.upstream = server, server.port, upstream
 
     async def ask(self, name: str, kind: int = wire.A, *, tcp: bool = False, edns: int = 0) -> Told:
         extra = struct.pack("!BHHIH", 0, wire.OPT, edns, 0, 0) if edns else b""

@@ -121,6 +121,8 @@ def _hosts(hosts: Hosts | None, name: str, kind: int) -> Reply | None:
 def _kubernetes(plugin: Kubernetes | None, objects: Objects, name: str, kind: int) -> Reply | None:
     if plugin is None or (apex := zone_of(name, plugin.zones)) is None:
         return None
+    if not objects.synced:  # clients would believe "no such name", and remember it
+        return wire.FAILED
     reverse = within(apex, wire.REVERSE_ZONES)
     zone = Zone(plugin.domain if reverse else apex, objects, plugin)
     if name == apex:

@@ -39,6 +39,11 @@ class WatchedObjects:
         self._handler = handler
         for informer in self.informers:
             informer.add_handler(lambda old, new: handler())
+            informer.synced.add_done_callback(lambda _: handler())
+
+    @property
+    def synced(self) -> bool:
+        return all(informer.synced.done() for informer in (self._services, self._slices, self._namespaces))
 
     @property
     def revision(self) -> int:

@@ -23,6 +23,11 @@ class Objects(Protocol):
         """The newest that is known."""
         ...
 
+    @property
+    def synced(self) -> bool:
+        """Whether all of them have been listed."""
+        ...
+
     def service(self, namespace: str, name: str) -> Obj | None: ...
 
     def slices(self, namespace: str, name: str) -> Sequence[Obj]:

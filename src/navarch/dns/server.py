@@ -67,12 +67,12 @@ class DnsServer:
         self._objects.on_change(lambda: self._resolver.forget())
         self._listeners = Listeners(config.clients, lambda: self._resolver, self._measures, world)
         self._metrics: Server | None = None
-
-    async def start(self) -> None:
-        config = self._config
+        self._listening = False
         if config.last_good:
             with suppress(OSError, UnicodeError, CorefileError):
                 self._follow(config.last_good.read_text())
+
+    async def start(self) -> None:
         self._config_maps.add_handler(lambda old, new: self._reload(new))
         self._config_maps.start()
         self._informers.start()
@@ -80,6 +80,14 @@ class DnsServer:
         if listed and not self._config_maps:
             self._reload(None)
         await asyncio.wait([informer.synced for informer in self._objects.informers])
+        await self.listen()
+
+    async def listen(self) -> None:
+        """Opens the sockets, unless they are open. Before `start()`, names of the cluster get SERVFAIL."""
+        if self._listening:
+            return
+        self._listening = True
+        config = self._config
         self.port = await self._listeners.listen(config.addresses, config.port)
         if config.metrics_port:
             self._metrics = await serve(self._told, list(config.addresses), config.metrics_port, limits=METRICS_LIMITS)

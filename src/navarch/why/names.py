@@ -33,6 +33,7 @@ class _Objects:
     """Implements `records.Objects` for the addresses of names, and notes the last Service that a name led to."""
 
     revision = 0
+    synced = True
 
     def __init__(self, facts: Facts) -> None:
         self._facts = facts

@@ -67,6 +67,17 @@ async def test_a_broken_corefile_leaves_the_last_good_one_in_force_even_over_a_r
             await client.until("nas.test", wire.NXDOMAIN)
 
 
+async def test_before_the_api_server_has_answered_only_names_of_the_cluster_fail(tmp_path: Path) -> None:
+    (tmp_path / "Corefile").write_text(HOSTS)
+    async with api_server() as server, cluster_dns(server.system, tmp_path, start=False) as client:
+        assert await client.address("www.example.org") == "192.0.2.80"
+        assert await client.address("nas.test") == "192.0.2.7"
+        assert await client.address("none.default.svc.cluster.local") == wire.SERVFAIL
+        await write(server.system, HOSTS)
+        await client.server.start()
+        assert await client.address("none.default.svc.cluster.local") == wire.NXDOMAIN
+
+
 async def test_a_loop_is_named_and_the_next_server_answers(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("navarch.dns.upstream.TIMEOUT", 1.0)
     async with api_server() as server, cluster_dns(server.system, tmp_path) as client:
