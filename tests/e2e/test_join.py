@@ -23,6 +23,7 @@ from navarch.cluster.errors import ClusterError
 from navarch.controllers.certificates.authority import CertificateAuthority
 from navarch.kubelet.certificate_manager import new_request
 from navarch.node import runtime, shims
+from navarch.node.config import STARTED
 from navarch.node.identity import IdentityFiles
 
 WHO_ASKS = """mkdir -p /tmp/cgi-bin; printf '#!/bin/sh\\necho; echo $REMOTE_ADDR' >/tmp/cgi-bin/who; chmod +x /tmp/cgi-bin/who
@@ -94,6 +95,12 @@ def test_pods_of_all_machines_reach_each_other_and_the_cluster(
         says(node, "nc kubernetes.default 443 </dev/null")
         assert says(node, "echo | nc 192.0.2.1 7") == f"router {site.machines.get(node, first).address}"
     first.kubectl("delete", "pods", "--all")
+
+
+def test_a_later_local_node_has_the_loaded_images_before_it_takes_pods(first: Machine, line: str) -> None:
+    machine, later = (node.layout for node in first.config.nodes)
+    assert later.loaded_images.read_text() == machine.loaded_images.read_text()
+    assert later.loaded_images.stat().st_mtime <= (later.run / STARTED).stat().st_mtime
 
 
 def test_a_node_has_its_own_identity_and_nothing_else(first: Machine, near: Machine, line: str) -> None:

@@ -50,6 +50,8 @@ EVICTION_HARD = {"memory.available": "100Mi", "nodefs.available": "5%", "nodefs.
 CLUSTERS_OWN = {"cgroupDriver", "cgroupRoot", "clusterDNS", "clusterDomain", "podLogsDir", "port", "staticPodPath"}
 """Fields of a KubeletConfiguration that the rest of a cluster relies on."""
 API_RETRY_SECONDS = 0.1
+DNS_SECONDS = 2.0
+"""How long DNS waits for the API server, before it serves the names that it can without."""
 SHIMS_SECONDS = 30.0
 """How often shims are looked after."""
 
@@ -164,13 +166,14 @@ class Node:
         announcing = AnnouncerConfig(node_name=config.name, pool=config.spec.announced, table=layout.table)
         announcer = Announcer(announcing, client, informers, world)
         self._network.on_silent_nodes(announcer.set_silent_nodes)
+        self._dns = DnsServer(dns_config(config, node_ips), client, informers, world)
         self._parts: list[Agent] = [
             self.kubelet,
             self._network,
             proxy,
             policies,
             announcer,
-            DnsServer(dns_config(config, node_ips), client, informers, world),
+            self._dns,
             ControllerLoop(LocalProvisioner((config.name,), layout.volumes), client, informers, world, concurrency=2),
             *([Gateway(config, node_ips, world)] if config.link_cidrs else []),
         ]
@@ -187,7 +190,9 @@ class Node:
         await self._network.guard()
         self._tasks.append(asyncio.create_task(self._follow_address()))
         await asyncio.to_thread(firewall.let_cluster_through, layout, self._config.api_port, self._config.network())
-        await asyncio.gather(self._start_runtime(), self._wait_for_api())
+        api = asyncio.create_task(self._wait_for_api())
+        self._tasks.append(api)
+        await asyncio.gather(self._start_runtime(), api, self._serve_dns_if_late(api))
         self._tasks.append(asyncio.create_task(self._tidy()))
         self._informers.start()
         await asyncio.gather(*(part.start() for part in self._parts))
@@ -204,8 +209,20 @@ class Node:
         await self._client.close()
 
     async def _start_runtime(self) -> None:
+        """Waits for the runtime, and gives it the images that no registry has, before any pod asks for them."""
+        layout = self._config.layout
         await wait_until_ready(self.kubelet.cri, RUNTIME_SECONDS)
-        await asyncio.to_thread(preload.load_pause, self._config.layout)
+        await asyncio.to_thread(preload.load_pause, layout)
+        if layout.is_local_node:
+            try:
+                await asyncio.to_thread(preload.copy_loaded, replace(layout, number=1), layout)
+            except (RuntimeError, OSError) as error:
+                log.warning("this node lacks images of the first; `navarch up` tries again: %s", error)
+
+    async def _serve_dns_if_late(self, api: asyncio.Task[None]) -> None:
+        await asyncio.wait([api], timeout=DNS_SECONDS)
+        if not api.done():
+            await self._dns.listen()
 
     async def _follow_address(self) -> None:
         await renumbering.wait(self._config, self._node_ips, self._world)
@@ -238,6 +255,7 @@ class Node:
         while True:
             try:
                 if await self._client.raw("GET", "/readyz") == "ok":
+                    log.info("the API server is ready")  # `up` shows the last line of the log
                     return
             except (StatusError, OSError) as error:
                 lines = str(error).split("\n")  # /readyz lists its checks, with [-] before those that fail
