@@ -42,6 +42,8 @@ def drain(api: AdminApi, name: str, force: bool, seconds: float, progress: Progr
         while left := pods():
             refusals = [why for pod in left if not objects.is_deleting(pod) and (why := _evict(api, pod))]
             step.waits_for = refusals[0] if refusals else f"the end of {_names(left)}"
+            if hindrance_of(api.get(f"/api/v1/nodes/{name}")):
+                step.waits_for += f" (the node is not ready; if it is gone for good: navarch node remove {name})"
             if time.monotonic() > deadline:
                 raise ClusterError(
                     f"--timeout: after {seconds:.0f} s it still waits for {step.waits_for}\n"
