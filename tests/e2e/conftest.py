@@ -7,7 +7,7 @@ from collections.abc import Callable, Generator
 from pathlib import Path
 
 import pytest
-from tests.support.harness import Cluster, Network, build_archives, new_cluster
+from tests.support.harness import Cluster, Network, build_archives, new_cluster, wait_for
 from tests.support.pods import Pod, Run
 
 
@@ -57,6 +57,7 @@ def three_nodes(own_network: Network, archives: Path, tmp_path_factory: pytest.T
     made = new_cluster("three", tmp_path_factory.mktemp("three"), archives)
     try:
         print(made.up("--nodes", "3"))
+        wait_for("all take pods", lambda: not any(node["spec"].get("taints") for node in made.get("nodes")["items"]))
         yield made
     finally:
         made.navarch("down", check=False)

@@ -147,4 +147,4 @@ def test_a_pool_is_announced_and_moves_until_it_is_switched_off(course: Cluster,
 
     course.up("--load-balancer-pool", "off")
     wait_for("the Service is let go", lambda: not addresses(course, "pooled"))
-    assert given[0] not in run("ip", "address").stdout
+    wait_for("its address is given up", lambda: given[0] not in run("ip", "address").stdout)
