@@ -46,6 +46,18 @@ ROLES = Resource("rbac.authorization.k8s.io", "v1", "roles")
 ROLE_BINDINGS = Resource("rbac.authorization.k8s.io", "v1", "rolebindings")
 NETWORK_POLICIES = Resource("networking.k8s.io", "v1", "networkpolicies")
 CLUSTER_NETWORK_POLICIES = Resource("policy.networking.k8s.io", "v1alpha2", "clusternetworkpolicies", namespaced=False)
+INGRESSES = Resource("networking.k8s.io", "v1", "ingresses")
+INGRESS_CLASSES = Resource("networking.k8s.io", "v1", "ingressclasses", namespaced=False)
+GATEWAY_CLASSES = Resource("gateway.networking.k8s.io", "v1", "gatewayclasses", namespaced=False)
+GATEWAYS = Resource("gateway.networking.k8s.io", "v1", "gateways")
+LISTENER_SETS = Resource("gateway.networking.k8s.io", "v1", "listenersets")
+HTTP_ROUTES = Resource("gateway.networking.k8s.io", "v1", "httproutes")
+GRPC_ROUTES = Resource("gateway.networking.k8s.io", "v1", "grpcroutes")
+TLS_ROUTES = Resource("gateway.networking.k8s.io", "v1", "tlsroutes")
+TCP_ROUTES = Resource("gateway.networking.k8s.io", "v1", "tcproutes")
+UDP_ROUTES = Resource("gateway.networking.k8s.io", "v1", "udproutes")
+BACKEND_TLS_POLICIES = Resource("gateway.networking.k8s.io", "v1", "backendtlspolicies")
+REFERENCE_GRANTS = Resource("gateway.networking.k8s.io", "v1", "referencegrants")
 
 
 def pod_groups() -> Resource:

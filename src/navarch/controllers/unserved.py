@@ -8,15 +8,13 @@ from typing import NamedTuple
 from navarch.api import objects
 from navarch.api.well_known import LOAD_BALANCER_CLEANUP
 from navarch.client.interface import Resource
-from navarch.client.resources import SERVICES
+from navarch.client.resources import INGRESS_CLASSES, INGRESSES, SERVICES
 from navarch.controllers.volume_protection import own_key
 from navarch.controlloop.plan import Caches, Plan, RecordEvent, Watch
 from navarch.machinery.clock import parse_time
 from navarch.machinery.trees import get
 from navarch.machinery.types import Key, Obj
 
-INGRESSES = Resource("networking.k8s.io", "v1", "ingresses")
-INGRESS_CLASSES = Resource("networking.k8s.io", "v1", "ingressclasses", namespaced=False)
 PATIENCE = 15.0
 """Seconds that whoever may be there has to give an address."""
 REMIND_SECONDS = 1800.0
