@@ -1,20 +1,20 @@
-"""Runs inside the virtual machine of `script/suite sctp`: associations between three nodes, then Kubernetes' own tests of SCTP."""
+"""Checks associations between three nodes, then runs Kubernetes' own tests of SCTP: `FOLDER`. The kernel must have SCTP."""
 
 from __future__ import annotations
 
 import socket
 import sys
+import tempfile
 from contextlib import closing, suppress
 from pathlib import Path
 
 import psutil
-from tests.suites.conformance.__main__ import summary
-from tests.support.harness import BIN, ROOT, Cluster, build_archives, new_cluster, run, wait_for
+from tests.suites.conformance.__main__ import summary, test
+from tests.support.harness import Cluster, Network, build_archives, new_cluster, run, wait_for
 from tests.support.hosts import Host
 from tests.support.pods import container, pod
 
 PORT = 5000
-MADE = ROOT / "dist" / "conformance"
 
 
 def host_of(seconds: str) -> Host:
@@ -81,30 +81,28 @@ def associations(cluster: Cluster) -> None:
     cluster.kubectl("delete", "networkpolicy/p", "service/server", "pod/client", "pod/server", "--wait=false")
 
 
-def upstream(cluster: Cluster, focus: str) -> bool:
-    report = cluster.directory / "report.json"
-    run(
-        str(MADE / "programs/e2e.test"), f"--ginkgo.focus={focus}", f"--ginkgo.json-report={report}", "--provider=skeleton", "--num-nodes=3",
-        f"--kubeconfig={cluster.kubeconfig}", f"--kubectl-path={BIN}/kubectl", "--dump-logs-on-failure=false", check=False,
-    )  # fmt: skip
-    text, passed = summary(report)
-    print(text)
-    return passed
-
-
 def main() -> None:
-    run("ip", "address", "add", "2001:db8::10/64", "dev", "net0", "nodad")  # the link that only the virtual machine has
-    (directory := Path("/var/lib/navarch/suite")).mkdir()
-    cluster = new_cluster("sctp", directory, build_archives())
-    print(cluster.up("--nodes", "3"))
-    for node in cluster.config.nodes:
-        run("systemctl", "is-active", f"{node.layout.label}.service")
-    print("- passed: three nodes are ready, each a unit of systemd")
-    associations(cluster)
-    cluster.navarch("image", "load", str(max(MADE.glob("images/*agnhost*.tar"))))
-    groups = "Granular Checks: Pods", "Granular Checks: Services", "Netpol"
-    results = [upstream(cluster, f"{group}.*Feature:SCTPConnectivity") for group in groups]
-    sys.exit(not all(results))
+    folder, archives = Path(sys.argv[1]).resolve(), build_archives()
+    under_systemd = Path("/etc/systemd/system/suite.service").exists()  # the machine of vm/boot.sh, which is all ours
+    if under_systemd:
+        run("ip", "address", "add", "2001:db8::10/64", "dev", "net0", "nodad")
+    else:
+        Network().add_ipv6()
+    with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as directory:
+        cluster = new_cluster("sctp", Path(directory), archives)
+        try:
+            print(cluster.up("--nodes", "3"))
+            if under_systemd:
+                for node in cluster.config.nodes:
+                    run("systemctl", "is-active", f"{node.layout.label}.service")
+                print("- passed: three nodes are ready, each a unit of systemd")
+            associations(cluster)
+            cluster.navarch("image", "load", str(max(folder.glob("images/*agnhost*.tar"))))
+            text, passed = summary(test(cluster, folder, "Feature:SCTPConnectivity", ""))
+            print(text)
+        finally:
+            cluster.navarch("down", check=False)
+    sys.exit(not passed)
 
 
 if __name__ == "__main__":

@@ -1,4 +1,4 @@
-"""Runs Kubernetes' own end-to-end tests on three real nodes, dual-stack, with stand-ins for their images: `KUBERNETES MADE [FOCUS [SKIP]]`."""
+"""Runs Kubernetes' own end-to-end tests on three real nodes, dual-stack: `FOLDER [FOCUS [SKIP]]`."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from collections import Counter
 from collections.abc import Iterator
 from pathlib import Path
 
-from tests.support.harness import Cluster, Network, build_archives, new_cluster, run
+from tests.support.harness import BIN, Cluster, Network, build_archives, new_cluster, run
 from tests.support.hosts import Host
 
 from navarch.cluster.config import url
@@ -40,35 +40,36 @@ PROCESSES = int(os.environ.get("NAVARCH_SUITE_PROCESSES", "8"))
 HOURS = 6
 
 
-def images(kubernetes: Path, made: Path) -> Iterator[Path]:
-    """Archives of all images that the tests name and that can be made here, built where they are not there yet."""
+def make_stand_ins(folder: Path) -> None:
+    """Makes an archive of each image that the tests name, that is not there yet, and that can be made here."""
+    (folder / "images").mkdir(exist_ok=True)
     containerfile = (HERE / "Containerfile").read_text()
     base = run(str(HERE.parents[2] / "container/base.sh"), timeout=1200).stdout.strip()
-    for name in run(str(made / "programs/e2e.test"), "--list-images").stdout.split():
+    for name in run(str(folder / "e2e.test"), "--list-images").stdout.split():
         kind = name.rpartition(":")[0].rpartition("/")[2]
         stage = STAGES.get(kind, kind)
-        path = made / "images" / f"{re.sub('[/:]', '_', name)}.tar"
+        path = folder / "images" / f"{re.sub('[/:]', '_', name)}.tar"
         if path.exists():
-            yield path
-        elif not stage:
+            continue
+        if not stage:
             image = recipes.RECIPES[kind](name)
             write(with_bash(image) if kind == "busybox" else image, path)
-            yield path
         elif f" AS {stage}\n" in containerfile:
             print(f"  {name}", flush=True)
             run(
                 "buildah", "build", "--isolation", "chroot", "--layers", "--build-arg", f"BASE={base}", "--target", stage,
-                "--build-context", f"kubernetes={kubernetes}", "--build-context", f"suite={HERE}", "--tag", name, *packages(),
-                "-f", str(HERE / "Containerfile"), str(made),
+                "--build-context", f"suite={HERE}", "--tag", name, *packages(),
+                "-f", str(HERE / "Containerfile"), str(folder / "stand-ins"),
                 timeout=1800,
             )  # fmt: skip
             run("buildah", "push", "-q", name, f"docker-archive:{path}:{name}", timeout=600)
-            yield path
 
 
 def merged(archives: list[Path], target: Path) -> list[Path]:
     """Returns the archives with the large ones made into one: they share most of their layers, and each node loads them all."""
     large = [path for path in archives if path.stat().st_size > 100e6]
+    if len(large) < 2:
+        return archives
     manifests: list[object] = []
     with tarfile.open(target, "w") as whole:
         for path in large:
@@ -76,7 +77,7 @@ def merged(archives: list[Path], target: Path) -> list[Path]:
                 for member in filter(tarfile.TarInfo.isfile, part):
                     if member.name == "manifest.json":
                         manifests += json.load(part.extractfile(member))
-                    elif member.name not in whole.getnames():
+                    elif member.name not in ("index.json", "oci-layout", *whole.getnames()):  # they would hide the list
                         whole.addfile(member, part.extractfile(member))
         listing = tarfile.TarInfo("manifest.json")
         listing.size = len(text := json.dumps(manifests).encode())
@@ -112,13 +113,13 @@ def neighbour(cluster: Cluster) -> Host:
     return client
 
 
-def test(cluster: Cluster, made: Path, focus: str, skip: str) -> Path:
+def test(cluster: Cluster, folder: Path, focus: str, skip: str) -> Path:
     """Runs the tests, with their output on ours; returns ginkgo's report."""
-    report = made / "report.json"
+    report = folder / "report.json"
     command = [
-        str(made / "programs/ginkgo"), f"--procs={PROCESSES}", f"--focus={focus}", *([f"--skip={skip}"] if skip else []),
-        f"--timeout={HOURS}h", "--no-color", "--silence-skips", "--json-report=report.json", f"--output-dir={made}", str(made / "programs/e2e.test"), "--",
-        "--provider=skeleton", "--num-nodes=3", "--dump-logs-on-failure=false", f"--kubeconfig={cluster.kubeconfig}", f"--kubectl-path={made.parents[1]}/.venv/bin/kubectl",
+        str(folder / "ginkgo"), f"--procs={PROCESSES}", f"--focus={focus}", *([f"--skip={skip}"] if skip else []),
+        f"--timeout={HOURS}h", "--no-color", "--silence-skips", "--json-report=report.json", f"--output-dir={folder}", str(folder / "e2e.test"), "--",
+        "--provider=skeleton", "--num-nodes=3", "--dump-logs-on-failure=false", f"--kubeconfig={cluster.kubeconfig}", f"--kubectl-path={BIN}/kubectl",
     ]  # fmt: skip
     with neighbour(cluster).entered():
         subprocess.run(command, env=cluster.environment, check=False, timeout=HOURS * 3600)
@@ -144,10 +145,12 @@ def summary(report: Path) -> tuple[str, bool]:
 
 
 def main() -> None:
-    kubernetes, made = Path(sys.argv[1]), Path(sys.argv[2])
-    focus, skip = [*sys.argv[3:], "", ""][:2]
+    folder = Path(sys.argv[1]).resolve()
+    focus, skip = [*sys.argv[2:], "", ""][:2]
     archives = build_archives()
-    prepared = merged(list(images(kubernetes, made)), made / "images.tar")
+    if (folder / "stand-ins").is_dir():
+        make_stand_ins(folder)
+    prepared = merged(sorted(folder.glob("images/*.tar")), folder / "images.tar")
     Network().add_ipv6()
     with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as directory:
         cluster = new_cluster("conformance", Path(directory), archives)
@@ -159,7 +162,7 @@ def main() -> None:
             cluster.kubectl("label", "node", cluster.config.node_name, "node-role.kubernetes.io/control-plane-")
             for path in prepared:
                 cluster.navarch("image", "load", str(path), timeout=600)
-            text, passed = summary(test(cluster, made, focus or CONFORMANCE, skip))
+            text, passed = summary(test(cluster, folder, focus or CONFORMANCE, skip))
         finally:
             cluster.navarch("down", check=False)
     print(text)
