@@ -5,7 +5,7 @@ from __future__ import annotations
 import hashlib
 
 from navarch.ingress.envoy.endpoints import assignment
-from navarch.ingress.envoy.messages import ADS, BUFFER_BYTES, HTTP2_WINDOWS, duration, extension, typed
+from navarch.ingress.envoy.messages import ADS, BUFFER_BYTES, HTTP2_WINDOWS, cidr_range, duration, extension, typed
 from navarch.ingress.envoy.tls import backend_socket
 from navarch.ingress.model import Upstream
 from navarch.machinery.types import Obj
@@ -15,6 +15,7 @@ NO_CLUSTER = "invalid-backend"
 
 _HTTP_OPTIONS = "upstreams.http.v3.HttpProtocolOptions"
 _ALPN = {"http": ["http/1.1"], "http2": ["h2"]}
+_LOCAL_RANGES = ("127.0.0.0/8", "0.0.0.0/8", "169.254.0.0/16", "::/127", "::ffff:0:0/96", "fe80::/10")
 _LIMITS = dict.fromkeys(("max_connections", "max_pending_requests", "max_requests", "max_retries"), 16384)
 """Envoy's own are 1,024 connections and three retries at a time: too few when a busy pod goes away."""
 
@@ -55,8 +56,20 @@ def _discovery(name: str, upstream: Upstream) -> Obj:
 
 def _http_options(upstream: Upstream) -> Obj:
     http2 = upstream.protocol == "http2"
-    return typed(
+    options = typed(
         _HTTP_OPTIONS,
         explicit_http_config={"http2_protocol_options": HTTP2_WINDOWS} if http2 else {"http_protocol_options": {}},
         common_http_protocol_options={"idle_timeout": "60s"},
     )
+    if upstream.external_name:
+        codec = extension("envoy.filters.http.upstream_codec", "filters.http.upstream_codec.v3.UpstreamCodec")
+        options["http_filters"] = [_refuse_local_addresses(), codec]
+    return options
+
+
+def _refuse_local_addresses() -> Obj:
+    """Whoever owns a name can point it at the proxy itself, or at a cloud's metadata service."""
+    name, message = "envoy.rbac.matchers.upstream_ip_port", "rbac.matchers.upstream_ip_port.v3.UpstreamIpPortMatcher"
+    local = [{"matcher": extension(name, message, upstream_ip=cidr_range(each))} for each in _LOCAL_RANGES]
+    rules = {"action": "DENY", "policies": {"local": {"permissions": local, "principals": [{"any": True}]}}}
+    return extension("envoy.filters.http.upstream_rbac", "filters.http.rbac.v3.RBAC", rules=rules)

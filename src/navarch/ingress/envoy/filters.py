@@ -2,18 +2,17 @@
 
 from __future__ import annotations
 
-import ipaddress
 import re
 
 from navarch.ingress.envoy import basic_auth
-from navarch.ingress.envoy.messages import duration, extension, fraction, present, safe_regex, typed, uint32
+from navarch.ingress.envoy.messages import cidr_range, duration, extension, fraction, present, safe_regex, typed, uint32
 from navarch.ingress.model import Access, Cors, Forward, RateLimit, Rule, StickyCookie
 from navarch.machinery.types import Obj
 
 _ADDRESSES = "envoy.filters.http.rbac"
 _RATE_LIMIT = "envoy.filters.http.local_ratelimit"
 _CORS = "envoy.filters.http.cors"
-_BODY_SIZE = "envoy.filters.http.buffer"
+_BODY_SIZE = "envoy.filters.http.filter_chain"
 _SESSION = "envoy.filters.http.stateful_session"
 _REMEMBERED_CLIENTS = 10_000
 
@@ -25,11 +24,16 @@ def http_filters() -> list[Obj]:
         extension(_RATE_LIMIT, "filters.http.local_ratelimit.v3.LocalRateLimit", stat_prefix="ingress"),
         extension(_CORS, "filters.http.cors.v3.Cors"),
         extension(basic_auth.FILTER, "filters.http.lua.v3.Lua", clear_route_cache=False),
-        extension(_BODY_SIZE, "filters.http.buffer.v3.Buffer", max_request_bytes=1),
+        extension(_BODY_SIZE, "filters.http.filter_chain.v3.FilterChainConfig"),
         extension(_SESSION, "filters.http.stateful_session.v3.StatefulSession"),
     ]
-    router = extension("envoy.filters.http.router", "filters.http.router.v3.Router", suppress_envoy_headers=True)
+    router = extension("envoy.filters.http.router", "filters.http.router.v3.Router")
     return [*({**each, "disabled": True} for each in optional), router]
+
+
+def websocket_filters() -> list[Obj]:
+    """Returns the filters for WebSockets, whose messages must not count as one long body."""
+    return [each for each in http_filters() if each["name"] != _BODY_SIZE]
 
 
 def route_filters(rule: Rule) -> Obj:
@@ -58,13 +62,7 @@ def _addresses(access: Access) -> Obj:
 
 
 def _client_in(cidrs: tuple[str, ...]) -> Obj:
-    networks = [ipaddress.ip_network(cidr, strict=False) for cidr in cidrs]
-    ranges = [
-        # Going by the bytes drops the zone of an IPv6 address, which Envoy would refuse.
-        {"address_prefix": str(ipaddress.ip_address(each.network_address.packed)), "prefix_len": each.prefixlen}
-        for each in networks
-    ]
-    return {"or_ids": {"ids": [{"direct_remote_ip": each} for each in ranges]}}
+    return {"or_ids": {"ids": [{"direct_remote_ip": cidr_range(each)} for each in cidrs]}}
 
 
 def _rate_limit(limit: RateLimit) -> Obj:
@@ -111,7 +109,13 @@ def _origin(origin: str) -> Obj:
 
 
 def _body_size(limit: int) -> Obj:
-    return typed("filters.http.buffer.v3.BufferPerRoute", buffer={"max_request_bytes": uint32(limit)})
+    """Counts a body as it streams by. That filter has no settings for routes, so the route gets a chain of its own."""
+    counter = extension(
+        "envoy.filters.http.body_size_limit",
+        "filters.http.body_size_limit.v3.BodySizeLimit",
+        max_request_bytes=min(limit, 2**53),
+    )
+    return typed("filters.http.filter_chain.v3.FilterChainConfigPerRoute", filter_chain={"filters": [counter]})
 
 
 def _session(sticky: StickyCookie) -> Obj:

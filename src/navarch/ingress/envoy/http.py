@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from navarch.ingress.envoy.filters import http_filters
+from navarch.ingress.envoy.filters import http_filters, websocket_filters
 from navarch.ingress.envoy.logs import request_log
 from navarch.ingress.envoy.messages import ADS, HTTP2_WINDOWS, extension, set_header
 from navarch.machinery.types import Obj
@@ -19,6 +19,11 @@ _FORWARDING_HEADERS = extension(
         {"append": set_header("x-real-ip", "%DOWNSTREAM_DIRECT_REMOTE_ADDRESS_WITHOUT_PORT%")},
     ],
 )
+
+_IS_500 = {"status_code_filter": {"comparison": {"value": {"default_value": 500}}}}
+_IS_GRPC = {"header_filter": {"header": {"name": "content-type", "string_match": {"prefix": "application/grpc"}}}}
+_GRPC_UNAVAILABLE: Obj = {"filter": {"and_filter": {"filters": [_IS_500, _IS_GRPC]}}, "status_code": 503}
+"""Where the proxy itself answers 500, a gRPC client is to get UNAVAILABLE."""
 
 _SETTINGS: Obj = {
     # What a client says about itself is dropped.
@@ -41,9 +46,10 @@ _SETTINGS: Obj = {
     },
     "http2_protocol_options": {"max_concurrent_streams": 100, **HTTP2_WINDOWS},
     # The rest is what a proxy is expected to do.
-    "http_protocol_options": {"accept_http_10": True},
+    "http_protocol_options": {"accept_http_10": True, "ignore_http_11_upgrade": [{"prefix": "TLS/"}]},
     "server_header_transformation": "PASS_THROUGH",
-    "upgrade_configs": [{"upgrade_type": "websocket"}],
+    "upgrade_configs": [{"upgrade_type": "websocket", "filters": websocket_filters()}],
+    "local_reply_config": {"mappers": [_GRPC_UNAVAILABLE]},
     "http_filters": http_filters(),
     "access_log": request_log(),
 }

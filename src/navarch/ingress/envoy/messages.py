@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import ipaddress
 from typing import Any
 
 from navarch.machinery.types import Obj
@@ -42,6 +43,12 @@ def fraction(share: float) -> Obj:
 
 def socket_address(address: str, port: int, **fields: Any) -> Obj:
     return {"socket_address": {"address": address, "port_value": port, **fields}}
+
+
+def cidr_range(cidr: str) -> Obj:
+    network = ipaddress.ip_network(cidr, strict=False)
+    without_zone = str(network.network_address).partition("%")[0]
+    return {"address_prefix": without_zone, "prefix_len": network.prefixlen}
 
 
 def safe_regex(pattern: str) -> Obj:

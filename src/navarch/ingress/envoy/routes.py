@@ -28,6 +28,11 @@ from navarch.ingress.validation import anchored
 from navarch.machinery.types import Obj
 
 MAX_RETRIES = 10
+RUNTIME: Obj = {
+    "re2.max_program_size.error_level": 100_000,  # Envoy's own limit is 100; ours is kept by `validation.py`.
+    "envoy.reloadable_features.remove_legacy_route_formatter": True,  # It would edit some header values with a %.
+}
+"""What routes need in the bootstrap's runtime layer."""
 
 _USUAL_PORTS = {"http": 80, "https": 443}
 _REDIRECTS = {
@@ -58,12 +63,18 @@ def table_name(port: int, table: RouteTable) -> str:
 
 
 def route_configuration(name: str, hosts: list[Obj], *, http3_port: int | None, passwords: bool) -> Obj:
-    table: Obj = {"name": name, "virtual_hosts": hosts, "ignore_port_in_host_matching": True}
+    table: Obj = {
+        "name": name,
+        "virtual_hosts": hosts,
+        "ignore_port_in_host_matching": True,
+        "most_specific_header_mutations_wins": True,
+        "response_headers_to_remove": ["x-envoy-upstream-service-time"],
+    }
     if http3_port:
         table["response_headers_to_add"] = [set_header("alt-svc", f'h3=":{http3_port}"; ma=86400')]
     if passwords:
         table["typed_per_filter_config"] = basic_auth.table_filters()
-    return table | {"most_specific_header_mutations_wins": True}
+    return table
 
 
 def virtual_host(hostname: str, routes: list[Obj]) -> Obj:

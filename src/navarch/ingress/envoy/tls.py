@@ -59,10 +59,10 @@ def backend_secrets(owner: str, tls: BackendTls) -> list[Obj]:
 
 def _frontend_context(owner: str, tls: FrontendTls, protocols: list[str]) -> Obj:
     verify = bool(tls.client_authorities)
-    return present(
-        common_tls_context=_common_context(owner, tls.certificates, protocols, verify=verify),
-        require_client_certificate=verify and not tls.client_optional,
-    )
+    return {
+        "common_tls_context": _common_context(owner, tls.certificates, protocols, verify=verify),
+        "require_client_certificate": verify and not tls.client_optional,
+    }
 
 
 def _common_context(owner: str, certificates: tuple[Certificate, ...], protocols: list[str], *, verify: bool) -> Obj:
