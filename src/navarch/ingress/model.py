@@ -73,6 +73,8 @@ class Upstream:
     external_name: str = ""
     """The name to look up, for a Service of type ExternalName."""
     connect_timeout: float = 5.0
+    default_retries: bool = True
+    """Whether a request that reached no endpoint goes to another. `envoy/` turns it off where a rule has its own."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -128,6 +128,6 @@ def test_envoy_takes_extreme_numbers(site: Site, number: int) -> None:
         retry=retry,
         sticky=StickyCookie(name="a", max_age=number),
     )
-    access = Access(rate_limit=RateLimit(requests=number, period=1, burst=1), max_body_bytes=number)
+    access = Access(rate_limit=RateLimit(requests=number, period=seconds, burst=1), max_body_bytes=number)
     site.serve(rule(Respond(204)), rule(action, access=access))
     assert site.ask().status == 204

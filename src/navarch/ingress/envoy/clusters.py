@@ -6,6 +6,7 @@ import hashlib
 
 from navarch.ingress.envoy.endpoints import assignment
 from navarch.ingress.envoy.messages import ADS, BUFFER_BYTES, HTTP2_WINDOWS, cidr_range, duration, extension, typed
+from navarch.ingress.envoy.retries import SAFE_POLICY
 from navarch.ingress.envoy.tls import backend_socket
 from navarch.ingress.model import Upstream
 from navarch.machinery.types import Obj
@@ -61,6 +62,8 @@ def _http_options(upstream: Upstream) -> Obj:
         explicit_http_config={"http2_protocol_options": HTTP2_WINDOWS} if http2 else {"http_protocol_options": {}},
         common_http_protocol_options={"idle_timeout": "60s"},
     )
+    if upstream.default_retries:
+        options["retry_policy"] = SAFE_POLICY
     if upstream.external_name:
         codec = extension("envoy.filters.http.upstream_codec", "filters.http.upstream_codec.v3.UpstreamCodec")
         options["http_filters"] = [_refuse_local_addresses(), codec]

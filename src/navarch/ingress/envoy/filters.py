@@ -14,6 +14,7 @@ _RATE_LIMIT = "envoy.filters.http.local_ratelimit"
 _CORS = "envoy.filters.http.cors"
 _BODY_SIZE = "envoy.filters.http.filter_chain"
 _SESSION = "envoy.filters.http.stateful_session"
+_SHORTEST_PERIOD = 0.05
 _REMEMBERED_CLIENTS = 10_000
 
 
@@ -68,8 +69,8 @@ def _client_in(cidrs: tuple[str, ...]) -> Obj:
 def _rate_limit(limit: RateLimit) -> Obj:
     bucket = {
         "max_tokens": uint32(max(limit.burst, 1)),
-        "tokens_per_fill": uint32(limit.requests),
-        "fill_interval": duration(limit.period),
+        "tokens_per_fill": uint32(max(limit.requests, 1)),
+        "fill_interval": duration(max(limit.period, _SHORTEST_PERIOD)),
     }
     return typed(
         "filters.http.local_ratelimit.v3.LocalRateLimit",

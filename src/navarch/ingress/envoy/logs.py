@@ -41,6 +41,11 @@ def stream_log(source: Source) -> list[Obj]:
     return _log({"route": literal(route_name(source))})
 
 
+def session_log(source: Source) -> list[Obj]:
+    counts = {name: f"%DYNAMIC_METADATA(udp.proxy.session:{name})%" for name in ("bytes_received", "bytes_sent")}
+    return _log({"route": literal(route_name(source)), **counts})
+
+
 def _log(fields: dict[str, str]) -> list[Obj]:
     log_format = {"json_format": _COMMON | fields}
     return [extension("envoy.access_loggers.stdout", "access_loggers.stream.v3.StdoutAccessLog", log_format=log_format)]

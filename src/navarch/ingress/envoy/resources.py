@@ -6,7 +6,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
-from navarch.ingress.envoy import listeners, routes, tls
+from navarch.ingress.envoy import listeners, retries, routes, tls
 from navarch.ingress.envoy.clusters import cluster, cluster_name
 from navarch.ingress.envoy.routes import Frontend
 from navarch.ingress.model import (
@@ -171,7 +171,8 @@ def _host(host: VirtualHost, frontend: Frontend, last: _Host | None) -> _Host:
 
 
 def _route(rule: Rule, frontend: Frontend) -> _Route:
-    targets = (*rule.action.backends, *rule.action.mirrors) if isinstance(rule.action, Forward) else ()
+    action = rule.action
+    targets = (*retries.route_backends(action), *action.mirrors) if isinstance(action, Forward) else ()
     return _Route(rule, routes.route(rule, frontend), _upstreams_of(targets))
 
 

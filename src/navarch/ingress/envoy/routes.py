@@ -5,11 +5,11 @@ from __future__ import annotations
 import re
 from typing import NamedTuple
 
-from navarch.ingress.envoy import basic_auth
+from navarch.ingress.envoy import basic_auth, retries
 from navarch.ingress.envoy.clusters import cluster_name
 from navarch.ingress.envoy.filters import route_filters
 from navarch.ingress.envoy.logs import route_name
-from navarch.ingress.envoy.messages import duration, extension, fraction, literal, present, safe_regex, set_header
+from navarch.ingress.envoy.messages import duration, fraction, literal, present, safe_regex, set_header
 from navarch.ingress.model import (
     Backend,
     Forward,
@@ -27,7 +27,6 @@ from navarch.ingress.model import (
 from navarch.ingress.validation import anchored
 from navarch.machinery.types import Obj
 
-MAX_RETRIES = 10
 RUNTIME: Obj = {
     "re2.max_program_size.error_level": 100_000,  # Envoy's own limit is 100; ours is kept by `validation.py`.
     "envoy.reloadable_features.remove_legacy_route_formatter": True,  # It would edit some header values with a %.
@@ -42,13 +41,6 @@ _REDIRECTS = {
     307: "TEMPORARY_REDIRECT",
     308: "PERMANENT_REDIRECT",
 }
-_SAFE_RETRY: Obj = {
-    "retry_on": "connect-failure,refused-stream,reset-before-request",
-    "num_retries": 2,
-    "retry_host_predicate": [extension("previous_hosts", "retry.host.previous_hosts.v3.PreviousHostsPredicate")],
-    "host_selection_retry_max_attempts": 3,
-}
-"""A request that no backend has seen goes to another endpoint, whatever its method."""
 
 
 class Frontend(NamedTuple):
@@ -78,7 +70,7 @@ def route_configuration(name: str, hosts: list[Obj], *, http3_port: int | None, 
 
 
 def virtual_host(hostname: str, routes: list[Obj]) -> Obj:
-    return {"name": hostname, "domains": [hostname], "routes": routes, "retry_policy": _SAFE_RETRY}
+    return {"name": hostname, "domains": [hostname], "routes": routes}
 
 
 def route(rule: Rule, frontend: Frontend) -> Obj:
@@ -119,15 +111,14 @@ def _value_match(name: str, match: ValueMatch) -> Obj:
 
 
 def _forward(forward: Forward, matched: PathMatch) -> Obj:
-    action = _destination(forward.backends) | present(
+    action = _destination(retries.route_backends(forward)) | present(
         timeout=duration(forward.request_timeout or 0),
+        retry_policy=retries.route_policy(forward),
         host_rewrite_literal=forward.host,
         request_mirror_policies=[_mirror(each) for each in forward.mirrors],
     )
     if forward.idle_timeout is not None:
         action["idle_timeout"] = duration(forward.idle_timeout)
-    if forward.retry or forward.backend_timeout:
-        action["retry_policy"] = _retry_policy(forward)
     if forward.path:
         action |= _rewrite(forward.path, matched)
     return action
@@ -153,19 +144,6 @@ def _mirror(mirror: Mirror) -> Obj:
         "runtime_fraction": fraction(mirror.share),
         "disable_shadow_host_suffix_append": True,
     }
-
-
-def _retry_policy(forward: Forward) -> Obj:
-    policy = dict(_SAFE_RETRY)
-    if forward.backend_timeout:
-        policy["per_try_timeout"] = duration(forward.backend_timeout)
-    if retry := forward.retry:
-        policy["retry_on"] = "connect-failure,refused-stream,reset,retriable-status-codes"
-        policy["num_retries"] = min(max(retry.attempts, 0), MAX_RETRIES)
-        policy["retriable_status_codes"] = list(retry.codes)
-        if retry.backoff:
-            policy["retry_back_off"] = {"base_interval": duration(retry.backoff)}
-    return policy
 
 
 def _redirect(redirect: Redirect, matched: PathMatch, frontend: Frontend) -> Obj:

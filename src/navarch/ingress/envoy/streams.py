@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from navarch.ingress.envoy.clusters import cluster_name
-from navarch.ingress.envoy.logs import stream_log
+from navarch.ingress.envoy.logs import session_log, stream_log
 from navarch.ingress.envoy.messages import extension, present
 from navarch.ingress.model import Backend, Stream
 from navarch.machinery.types import Obj
@@ -43,7 +43,7 @@ def udp_proxy(stream: Stream) -> Obj:
         stat_prefix="ingress_udp",
         matcher=present(matcher_list=present(matchers=matchers), on_no_match=_send_to(backends[-1])),
         upstream_socket_config=UDP_SOCKET,
-        access_log=stream_log(stream.source),
+        access_log=session_log(stream.source),
     )
 
 

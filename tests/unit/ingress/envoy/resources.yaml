@@ -149,7 +149,7 @@ listeners:
           on_no_match:
             action:
               name: route
-              typed_config: {'@type': type.googleapis.com/envoy.extensions.filters.udp.udp_proxy.v3.Route, cluster: shop/dns/53/b386cb601de28001}
+              typed_config: {'@type': type.googleapis.com/envoy.extensions.filters.udp.udp_proxy.v3.Route, cluster: shop/dns/53/4c27c9a1132099a7}
         upstream_socket_config: {max_rx_datagram_size: 9000, prefer_gro: false}
         access_log:
         - name: envoy.access_loggers.stdout
@@ -157,8 +157,8 @@ listeners:
             '@type': type.googleapis.com/envoy.extensions.access_loggers.stream.v3.StdoutAccessLog
             log_format:
               json_format: {start_time: '%START_TIME%', client: '%DOWNSTREAM_REMOTE_ADDRESS_WITHOUT_PORT%', service: '%UPSTREAM_CLUSTER%',
-                endpoint: '%UPSTREAM_HOST%', duration_ms: '%DURATION%', bytes_received: '%BYTES_RECEIVED%', bytes_sent: '%BYTES_SENT%',
-                flags: '%RESPONSE_FLAGS%', route: HTTPRoute/shop/web/0}
+                endpoint: '%UPSTREAM_HOST%', duration_ms: '%DURATION%', bytes_received: '%DYNAMIC_METADATA(udp.proxy.session:bytes_received)%',
+                bytes_sent: '%DYNAMIC_METADATA(udp.proxy.session:bytes_sent)%', flags: '%RESPONSE_FLAGS%', route: HTTPRoute/shop/web/0}
 routes:
   443/web:
     name: 443/web
@@ -171,39 +171,25 @@ routes:
         route:
           weighted_clusters:
             clusters:
-            - {name: shop/api/443/efd8b38895a33251, weight: 1}
+            - {name: shop/api/443/fa1ab17d497ec703, weight: 1}
             - {name: invalid-backend, weight: 1}
           cluster_not_found_response_code: INTERNAL_SERVER_ERROR
           timeout: 0s
           regex_rewrite:
             pattern: {regex: ^/api/*}
             substitution: /
-      retry_policy:
-        retry_on: connect-failure,refused-stream,reset-before-request
-        num_retries: 2
-        retry_host_predicate:
-        - name: previous_hosts
-          typed_config: {'@type': type.googleapis.com/envoy.extensions.retry.host.previous_hosts.v3.PreviousHostsPredicate}
-        host_selection_retry_max_attempts: 3
     - name: '*.test'
       domains: ['*.test']
       routes:
       - name: HTTPRoute/shop/web/0
         match: {prefix: /}
         redirect: {response_code: FOUND, host_redirect: a.test}
-      retry_policy:
-        retry_on: connect-failure,refused-stream,reset-before-request
-        num_retries: 2
-        retry_host_predicate:
-        - name: previous_hosts
-          typed_config: {'@type': type.googleapis.com/envoy.extensions.retry.host.previous_hosts.v3.PreviousHostsPredicate}
-        host_selection_retry_max_attempts: 3
     ignore_port_in_host_matching: true
     most_specific_header_mutations_wins: true
     response_headers_to_remove: [x-envoy-upstream-service-time]
 clusters:
-  shop/api/443/efd8b38895a33251:
-    name: shop/api/443/efd8b38895a33251
+  shop/api/443/fa1ab17d497ec703:
+    name: shop/api/443/fa1ab17d497ec703
     alt_stat_name: shop_api_443
     connect_timeout: 5s
     per_connection_buffer_limit_bytes: 32768
@@ -220,6 +206,13 @@ clusters:
         explicit_http_config:
           http2_protocol_options: {initial_stream_window_size: 65536, initial_connection_window_size: 1048576}
         common_http_protocol_options: {idle_timeout: 60s}
+        retry_policy:
+          retry_on: connect-failure,refused-stream,reset-before-request
+          num_retries: 2
+          retry_host_predicate:
+          - name: previous_hosts
+            typed_config: {'@type': type.googleapis.com/envoy.extensions.retry.host.previous_hosts.v3.PreviousHostsPredicate}
+          host_selection_retry_max_attempts: 3
     transport_socket:
       name: envoy.transport_sockets.tls
       typed_config:
@@ -228,12 +221,12 @@ clusters:
           tls_params: {tls_minimum_protocol_version: TLSv1_2, tls_maximum_protocol_version: TLSv1_3}
           alpn_protocols: [h2]
           validation_context_sds_secret_config:
-            name: validation/shop/api/443/efd8b38895a33251
+            name: validation/shop/api/443/fa1ab17d497ec703
             sds_config:
               ads: {}
         sni: api
-  shop/dns/53/b386cb601de28001:
-    name: shop/dns/53/b386cb601de28001
+  shop/dns/53/4c27c9a1132099a7:
+    name: shop/dns/53/4c27c9a1132099a7
     alt_stat_name: shop_dns_53
     connect_timeout: 5s
     per_connection_buffer_limit_bytes: 32768
@@ -250,8 +243,8 @@ secrets:
     tls_certificate:
       certificate_chain: {inline_string: CHAIN}
       private_key: {inline_string: KEY}
-  validation/shop/api/443/efd8b38895a33251:
-    name: validation/shop/api/443/efd8b38895a33251
+  validation/shop/api/443/fa1ab17d497ec703:
+    name: validation/shop/api/443/fa1ab17d497ec703
     validation_context:
       trusted_ca: {inline_string: CA}
       match_typed_subject_alt_names:
