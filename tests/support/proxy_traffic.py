@@ -22,7 +22,7 @@ from navarch.machinery.types import Obj
 
 
 class Echo:
-    """An HTTP server. With `?fail=N` a path fails its first N times, with `?hang` it never answers."""
+    """An HTTP server. A path with `?fail=N` fails N times, with `?drop` is hung up on once, with `?hang` never ends."""
 
     def __init__(self, name: str, tls: ssl.SSLContext | None = None) -> None:
         self.paths: list[str] = []
@@ -57,6 +57,8 @@ class Echo:
             async for message in websocket:
                 await websocket.send_str(message.data)
             return websocket
+        if "drop" in request.query and self.paths.count(request.raw_path) == 1 and request.transport:
+            request.transport.abort()
         if "hang" in request.query:
             await asyncio.Event().wait()
         seen = {

@@ -33,6 +33,8 @@ class Source(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Certificate:
+    """Its key is RSA of 2,048 bits or more, or ECDSA on P-256, P-384 or P-521. Another can cost a whole listener."""
+
     secret: Key
     chain: str = field(repr=False)
     private_key: str = field(repr=False)

@@ -96,6 +96,7 @@ def test_mirrors_get_their_share(site: Site, blue: Echo, green: Echo) -> None:
 def test_a_silent_backend_times_out(site: Site, blue: Echo, timeout: str) -> None:
     site.serve(rule(forward(blue.upstream, **{timeout: 0.05})))
     assert site.ask("/?hang").status == 504
+    assert len(blue.paths) <= 1
 
 
 def test_statuses_are_retried_only_as_often_as_asked(site: Site, blue: Echo) -> None:
@@ -107,6 +108,12 @@ def test_statuses_are_retried_only_as_often_as_asked(site: Site, blue: Echo) -> 
 def test_a_dead_endpoint_fails_no_request(site: Site, blue: Echo) -> None:
     site.serve(rule(forward(blue.upstream)), blue=[free_port(), blue.upstream.port])
     assert [site.ask(method="POST", body=b"abc").seen["length"] for _ in range(6)] == [3] * 6
+
+
+def test_only_a_read_is_sent_again_when_its_connection_breaks(site: Site, blue: Echo) -> None:
+    site.serve(rule(forward(blue.upstream)))
+    assert "x-envoy-retry-on" not in site.ask("/read?drop").seen["headers"]
+    assert site.ask("/write?drop", method="POST").status == 503
 
 
 def test_a_cookie_keeps_a_client_at_its_endpoint(site: Site, blue: Echo, green: Echo) -> None:

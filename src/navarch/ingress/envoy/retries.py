@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from navarch.ingress.envoy.messages import duration, extension
+from navarch.ingress.envoy.messages import duration, extension, set_header
 from navarch.ingress.model import Backend, Forward
 from navarch.machinery.types import Obj
 
@@ -19,6 +19,13 @@ SAFE_POLICY: Obj = {
     "host_selection_retry_max_attempts": 3,
 }
 """A request that no backend has seen goes to another endpoint, whatever its method."""
+
+HEADER = "x-envoy-retry-on"
+READS_AFTER_RESET = set_header(HEADER, "%CEL(request.method in ['GET', 'HEAD'] ? 'reset' : '')%")
+"""A pod that ends closes its connections, perhaps just as a request is on its way. One that only reads is sent again.
+
+A policy cannot tell methods apart, but the router also obeys this header, and removes it.
+"""
 
 
 def route_policy(forward: Forward) -> Obj | None:

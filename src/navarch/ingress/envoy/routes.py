@@ -1,4 +1,8 @@
-"""Route tables and their hosts (RDS)."""
+"""Route tables and their hosts (RDS).
+
+Envoy builds a whole table anew at each change, so a route says no more than it must. With the option
+`--ignore-unknown-dynamic-fields`, that takes half as long.
+"""
 
 from __future__ import annotations
 
@@ -60,6 +64,7 @@ def route_configuration(name: str, hosts: list[Obj], *, http3_port: int | None, 
         "virtual_hosts": hosts,
         "ignore_port_in_host_matching": True,
         "most_specific_header_mutations_wins": True,
+        "request_headers_to_add": [retries.READS_AFTER_RESET],
         "response_headers_to_remove": ["x-envoy-upstream-service-time"],
     }
     if http3_port:
@@ -77,16 +82,19 @@ def route(rule: Rule, frontend: Frontend) -> Obj:
     result = present(
         name=route_name(rule.source), match=_match(rule.match), typed_per_filter_config=route_filters(rule)
     )
+    result |= _header_changes(rule)
     match rule.action:
         case Forward():
             result["route"] = _forward(rule.action, rule.match.path)
+            if rule.action.backend_timeout:  # To Envoy, this timeout is a reset too.
+                result.setdefault("request_headers_to_remove", []).append(retries.HEADER)
         case Redirect():
             result["redirect"] = _redirect(rule.action, rule.match.path, frontend)
         case Respond():
             result["direct_response"] = {"status": rule.action.status}
     if rule.access and rule.access.basic_auth:
         result["metadata"] = basic_auth.route_metadata(rule.access.basic_auth)
-    return result | _header_changes(rule)
+    return result
 
 
 def _match(match: Match) -> Obj:

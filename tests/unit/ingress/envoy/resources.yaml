@@ -186,6 +186,9 @@ routes:
         redirect: {response_code: FOUND, host_redirect: a.test}
     ignore_port_in_host_matching: true
     most_specific_header_mutations_wins: true
+    request_headers_to_add:
+    - header: {key: x-envoy-retry-on, value: '%CEL(request.method in [''GET'', ''HEAD''] ? ''reset'' : '''')%'}
+      append_action: OVERWRITE_IF_EXISTS_OR_ADD
     response_headers_to_remove: [x-envoy-upstream-service-time]
 clusters:
   shop/api/443/fa1ab17d497ec703:
