@@ -54,6 +54,8 @@ class Informer:
         self.observed_revision = 0
         """The newest revision seen through a list, an event or a bookmark."""
         self.relists = 0
+        self.optional = False
+        """Whether the resource may come and go. While it is not served, the cache is empty and counts as filled."""
         self._client = client
         self._world = world
         self._scope = namespace
@@ -183,6 +185,8 @@ class Informer:
                     if self._world.monotonic() - started >= 1.0:
                         backoff = BACKOFF_FIRST
                         continue
+                elif self.optional and isinstance(failure, StatusError) and failure.code == 404:
+                    self._replace([], "")
                 else:
                     log.warning("watching %s: %s", self.resource.plural, failure)
                 if self._answered or self._world.monotonic() - started > BACKOFF_LAST:
@@ -237,6 +241,9 @@ class Informer:
             items.extend(result.items)
         self.relists += 1
         self._answered = True
+        self._replace(items, result.resource_version)
+
+    def _replace(self, items: Sequence[Obj], version: str) -> None:
         listed = {key_of(item) for item in items}
         for old in self.list():
             if (key := key_of(old)) not in listed:
@@ -246,8 +253,8 @@ class Informer:
             old = self.get(*key)
             if old is None or revision_of(old) != revision_of(item):
                 self._change(key, old, item)
-        self._version = result.resource_version
-        self._saw(int(result.resource_version or 0))
+        self._version = version
+        self._saw(int(version or 0))
         if not self.synced.done():
             self.synced.set_result(None)
 
@@ -353,7 +360,10 @@ class InformerFactory:
         return self._informers.get((resource, "", "", ""))
 
     def forget(self, resource: Resource) -> Informer | None:
-        """Takes an informer out (its resource is no longer served); the caller stops it."""
+        """Takes an informer out (its resource is no longer served); the caller stops it. An optional one stays."""
+        found = self.find(resource)
+        if found is not None and found.optional:
+            return None
         return self._informers.pop((resource, "", "", ""), None)
 
     def start(self) -> None:

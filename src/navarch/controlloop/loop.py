@@ -84,6 +84,7 @@ class ControllerLoop(Generic[T]):
         unfiltered: dict[Resource, Informer] = {}
         for watch in controller.watches:
             informer = informers.informer(watch.resource, watch.label_selector, watch.field_selector, watch.namespace)
+            informer.optional |= watch.optional
             for name, function in watch.indexes.items():
                 informer.add_index(name, function)
             self._informers[watch.resource] = informer

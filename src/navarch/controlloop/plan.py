@@ -150,6 +150,8 @@ class Watch:
     label_selector: str = ""
     field_selector: str = ""
     namespace: str = ""
+    optional: bool = False
+    """The resource need not be served: it has no objects then."""
 
 
 class Controller(Protocol, Generic[T]):
