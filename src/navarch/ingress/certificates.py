@@ -1,0 +1,68 @@
+"""Reads users' certificates. They are written anew, so that a proxy gets only what was checked."""
+
+from __future__ import annotations
+
+import base64
+from functools import lru_cache
+
+from cryptography import x509
+from cryptography.exceptions import UnsupportedAlgorithm
+from cryptography.hazmat.primitives.asymmetric import ec, rsa
+from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat, load_pem_private_key
+
+from navarch.ingress.model import Certificate
+from navarch.machinery.key_pairs import key_pair_problem
+from navarch.machinery.types import Obj, key_of
+
+_CURVES = ("secp256r1", "secp384r1", "secp521r1")
+
+
+def read_certificate(secret: Obj) -> Certificate:
+    """Raises ValueError, which tells nothing of the content."""
+    data = secret.get("data") or {}
+    try:
+        return Certificate(key_of(secret), *_key_pair(data.get("tls.crt") or "", data.get("tls.key") or ""))
+    except ValueError as error:
+        raise ValueError(f"Secret {key_of(secret)}: {error}") from None
+
+
+@lru_cache(maxsize=256)
+def read_authorities(text: str) -> str:
+    """Returns the certificates in a text, as PEM. Raises ValueError where there is none, or a broken one."""
+    try:
+        certificates = x509.load_pem_x509_certificates(text.encode())
+    except (ValueError, x509.InvalidVersion):
+        raise ValueError("the certificates are missing, or not valid PEM") from None
+    return "".join(each.public_bytes(Encoding.PEM).decode() for each in certificates)
+
+
+@lru_cache(maxsize=4096)
+def _key_pair(encoded_chain: str, encoded_key: str) -> tuple[str, str]:
+    chain = read_authorities(base64.b64decode(encoded_chain).decode(errors="replace"))
+    key = _private_key(base64.b64decode(encoded_key))
+    if problem := key_pair_problem(chain.encode(), key):
+        raise ValueError(problem)
+    return chain, key.decode()
+
+
+def _private_key(text: bytes) -> bytes:
+    try:
+        key = load_pem_private_key(text, None, unsafe_skip_rsa_key_validation=True)
+    except (ValueError, TypeError, UnsupportedAlgorithm):
+        raise ValueError("the private key is missing, encrypted, or not valid PEM") from None
+    if isinstance(key, rsa.RSAPrivateKey):
+        usable = 2048 <= key.key_size <= 8192 and _is_consistent(key.private_numbers())
+    else:
+        usable = isinstance(key, ec.EllipticCurvePrivateKey) and key.curve.name in _CURVES
+    if not usable:
+        raise ValueError("the key must be valid RSA of 2048 to 8192 bits, or ECDSA on P-256, P-384 or P-521")
+    return key.private_bytes(Encoding.PEM, PrivateFormat.PKCS8, NoEncryption())
+
+
+def _is_consistent(key: rsa.RSAPrivateNumbers) -> bool:
+    """Whether the numbers of a key fit together. The library's own check tests primes too, and would hold up the loop."""
+    public = key.public_numbers
+    if min(key.p, key.q) < 3 or key.p * key.q != public.n or key.iqmp * key.q % key.p != 1:
+        return False
+    exponents = ((key.d, key.p), (key.d, key.q), (key.dmp1, key.p), (key.dmq1, key.q))
+    return 1 < public.e < 2**33 and all(public.e * exponent % (prime - 1) == 1 for exponent, prime in exponents)
