@@ -1,0 +1,100 @@
+"""Puts the listeners of one port and their routes together.
+
+A host name belongs to the most specific listener alone. There, the rules of wider host names follow its own.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from functools import lru_cache
+from operator import attrgetter
+
+from navarch.ingress.gateway.listeners import Section
+from navarch.ingress.gateway.routes import Route
+from navarch.ingress.model import ANY_HOST, Listener, Respond, RouteTable, Rule, Server, Source, Stream, VirtualHost
+
+Hosts = dict[tuple[Source, str], tuple[list[list[Route]], VirtualHost]]
+"""By listener and name: the routes that a host was made of, and the host."""
+
+_MISDIRECTED = Respond(421, "the host belongs to another listener than the connection's server name does")
+
+
+@lru_cache(maxsize=16384)
+def widening(name: str) -> tuple[str, ...]:
+    """Returns a host name and all that cover it, the most specific first."""
+    labels = name.split(".")
+    wildcards = (".".join(("*", *labels[start:])) for start in range(1, len(labels) + 1))
+    return tuple(dict.fromkeys((name, *wildcards)))
+
+
+class Assembly:
+    """Makes the listeners of one version of a proxy. Hosts whose routes are the same are those of the last version."""
+
+    def __init__(self, routes: Mapping[Source, Mapping[str, list[Route]]], last: Hosts) -> None:
+        self.hosts: Hosts = {}
+        self._routes = routes
+        self._last = last
+
+    def listener(self, sections: Sequence[Section], *, http3: bool) -> Listener:
+        """A port of which nothing can be served has no servers, but stays, and so the Gateway keeps its address."""
+        first = sections[0]
+        served = {each.hostname: each for each in sections if each.served}
+        if served and first.protocol == "HTTP":
+            hosts = tuple(host for each in served.values() for host in self._virtual_hosts(each, served))
+            return Listener(port=first.port, servers=(Server(source=first.source, handler=RouteTable("http", hosts)),))
+        servers: list[Server] = []
+        for each in served.values():
+            servers += [self._https(each, served)] if each.protocol == "HTTPS" else self._streams(each, served)
+        return Listener(
+            port=first.port,
+            transport="tls" if first.encrypted else "udp" if first.protocol == "UDP" else "tcp",
+            servers=tuple(servers),
+            http3=http3 and any(each.protocol == "HTTPS" for each in sections),
+        )
+
+    def _https(self, section: Section, served: Mapping[str, Section]) -> Server:
+        others = [name for name in served if name != section.hostname]
+        if ANY_HOST in others:  # it stands for all but those that lie within this listener's name
+            others = [name for name in others if name == ANY_HOST or section.hostname in widening(name)]
+        misdirected = (Rule(source=section.source, action=_MISDIRECTED),)
+        hosts = (*self._virtual_hosts(section, served), *(VirtualHost(name, misdirected) for name in others))
+        table = RouteTable("/".join(section.source), hosts)
+        return Server(source=section.source, server_name=section.hostname, tls=section.tls, handler=table)
+
+    def _streams(self, section: Section, served: Mapping[str, Section]) -> list[Server]:
+        servers: list[Server] = []
+        for name in self._names(section, served) if section.encrypted else [ANY_HOST]:
+            oldest = min(self._routes[section.source].get(name, ()), key=attrgetter("seniority"), default=None)
+            stream = oldest and (oldest.terminated_stream if section.terminates else oldest.stream)
+            handler = stream or Stream(section.source, ())
+            servers.append(Server(source=section.source, server_name=name, tls=section.tls, handler=handler))
+        return servers
+
+    def _names(self, section: Section, served: Mapping[str, Section]) -> list[str]:
+        """Returns the listener's host name and those of its routes, but for what a more specific listener has."""
+        names = sorted({section.hostname: None, **self._routes[section.source]})
+        if len(served) == 1:
+            return names
+        return [name for name in names if next(filter(served.get, widening(name))) == section.hostname]
+
+    def _virtual_hosts(self, section: Section, served: Mapping[str, Section]) -> list[VirtualHost]:
+        routes = self._routes[section.source]
+        hosts: list[VirtualHost] = []
+        for name in self._names(section, served):
+            tiers = [routes[each] for each in widening(name) if each in routes]
+            made = self._last.get((section.source, name))
+            if made is None or made[0] != tiers:
+                made = tiers, VirtualHost(name, _in_order(tiers))
+            self.hosts[section.source, name] = made
+            hosts.append(made[1])
+        return hosts
+
+
+def _in_order(tiers: list[list[Route]]) -> tuple[Rule, ...]:
+    rules: list[Rule] = []
+    seen: set[Route] = set()
+    for tier in tiers:
+        ranked = [each for route in tier if route not in seen for each in route.rules]
+        rules += [each.rule for each in sorted(ranked, key=attrgetter("precedence"))]
+        seen.update(tier)
+    return tuple(rules)
