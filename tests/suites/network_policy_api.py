@@ -36,6 +36,11 @@ def adaptation(image: str) -> list[Obj]:
     changes = [("true", "image", image)]
     if not has_sctp():
         changes.append(("has(c.env) && c.env[0].name.startsWith('SERVE_SCTP')", "command", ["/agnhost", "pause"]))
+    return container_policy(changes)
+
+
+def container_policy(changes: list[tuple[str, str, object]]) -> list[Obj]:
+    """Returns a policy that changes new pods. A change is a condition on the container `c`, a field, and its value."""
     expressions = [
         f"object.spec.containers.transformList(i, c, {where}, "
         f"JSONPatch{{op: 'add', path: '/spec/containers/' + string(i) + '/{field}', value: {json.dumps(value)}}})"
@@ -47,10 +52,10 @@ def adaptation(image: str) -> list[Obj]:
         "reinvocationPolicy": "Never",
         "mutations": [{"patchType": "JSONPatch", "jsonPatch": {"expression": each}} for each in expressions],
     }
-    common = {"apiVersion": "admissionregistration.k8s.io/v1", "metadata": {"name": "agnhost"}}
+    common = {"apiVersion": "admissionregistration.k8s.io/v1", "metadata": {"name": "containers"}}
     return [
         common | {"kind": "MutatingAdmissionPolicy", "spec": spec},
-        common | {"kind": "MutatingAdmissionPolicyBinding", "spec": {"policyName": "agnhost"}},
+        common | {"kind": "MutatingAdmissionPolicyBinding", "spec": {"policyName": "containers"}},
     ]
 
 
