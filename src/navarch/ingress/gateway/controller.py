@@ -68,7 +68,7 @@ class Translated(NamedTuple):
     proxy: Proxy | None = None
 
     def plan(self, actions: Sequence[Action], pause: float) -> Plan:
-        routes = len(self.translation.routes) if self.translation else 0
+        routes = len(self.translation.placement.routes) if self.translation else 0
         return Plan([Run("remember", (self.key, self.reads)), *actions], debounce=min(routes * pause, 1.0))
 
 

@@ -68,7 +68,7 @@ class _Report:
         self._translation = translation
         self._reached = reached
         self._now = now
-        self._sections = {owner: list[Section]() for owner in translation.parents.sections}
+        self._sections = {owner: list[Section]() for owner in translation.placement.parents}
         for section in translation.sections:
             self._sections[section.owner].append(section)
         self._overlapping = _overlapping(translation.sections)
@@ -125,7 +125,7 @@ class _Report:
         return {
             "name": section.source.section,
             "supportedKinds": [{"group": GROUP, "kind": kind} for kind in section.kinds],
-            "attachedRoutes": self._translation.attached_routes.get(section.source, 0),
+            "attachedRoutes": self._translation.placement.counts.get(section.source, 0),
             "conditions": stamped(conditions, old, obj, self._now),
         }
 

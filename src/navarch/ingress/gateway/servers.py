@@ -10,11 +10,12 @@ from functools import lru_cache
 from operator import attrgetter
 
 from navarch.ingress.gateway.listeners import Section
+from navarch.ingress.gateway.placement import Placement
 from navarch.ingress.gateway.routes import Route
 from navarch.ingress.model import ANY_HOST, Listener, Respond, RouteTable, Rule, Server, Source, Stream, VirtualHost
 
-Hosts = dict[tuple[Source, str], tuple[list[list[Route]], VirtualHost]]
-"""By listener and name: the routes that a host was made of, and the host."""
+Hosts = dict[Source, dict[str, VirtualHost]]
+"""By listener and name, with those that a more specific listener hides."""
 
 _MISDIRECTED = Respond(421, "the host belongs to another listener than the connection's server name does")
 
@@ -30,9 +31,9 @@ def widening(name: str) -> tuple[str, ...]:
 class Assembly:
     """Makes the listeners of one version of a proxy. Hosts whose routes are the same are those of the last version."""
 
-    def __init__(self, routes: Mapping[Source, Mapping[str, list[Route]]], last: Hosts) -> None:
+    def __init__(self, placement: Placement, last: Hosts) -> None:
         self.hosts: Hosts = {}
-        self._routes = routes
+        self._placement = placement
         self._last = last
 
     def listener(self, sections: Sequence[Section], *, http3: bool) -> Listener:
@@ -63,31 +64,34 @@ class Assembly:
 
     def _streams(self, section: Section, served: Mapping[str, Section]) -> list[Server]:
         servers: list[Server] = []
-        for name in self._names(section, served) if section.encrypted else [ANY_HOST]:
-            oldest = min(self._routes[section.source].get(name, ()), key=attrgetter("seniority"), default=None)
+        routes = self._placement.by_host.get(section.source, {})
+        for name in _names(section, routes, served):
+            oldest = min(routes.get(name, ()), key=attrgetter("seniority"), default=None)
             stream = oldest and (oldest.terminated_stream if section.terminates else oldest.stream)
             handler = stream or Stream(section.source, ())
             servers.append(Server(source=section.source, server_name=name, tls=section.tls, handler=handler))
         return servers
 
-    def _names(self, section: Section, served: Mapping[str, Section]) -> list[str]:
-        """Returns the listener's host name and those of its routes, but for what a more specific listener has."""
-        names = sorted({section.hostname: None, **self._routes[section.source]})
-        if len(served) == 1:
-            return names
-        return [name for name in names if next(filter(served.get, widening(name))) == section.hostname]
-
     def _virtual_hosts(self, section: Section, served: Mapping[str, Section]) -> list[VirtualHost]:
-        routes = self._routes[section.source]
-        hosts: list[VirtualHost] = []
-        for name in self._names(section, served):
-            tiers = [routes[each] for each in widening(name) if each in routes]
-            made = self._last.get((section.source, name))
-            if made is None or made[0] != tiers:
-                made = tiers, VirtualHost(name, _in_order(tiers))
-            self.hosts[section.source, name] = made
-            hosts.append(made[1])
-        return hosts
+        routes = self._placement.by_host.get(section.source, {})
+        hosts = self.hosts[section.source] = dict(self._last.get(section.source, {}))
+        stale = self._placement.touched.get(section.source, set()) if hosts else set(routes)
+        if any(name.startswith("*") for name in stale):
+            stale = stale | {name for name in routes if not stale.isdisjoint(widening(name))}
+        for name in sorted(stale):
+            if name in routes:
+                hosts[name] = VirtualHost(name, _in_order([routes[each] for each in widening(name) if each in routes]))
+            else:
+                hosts.pop(name, None)
+        return [hosts.get(name) or _empty_host(name) for name in _names(section, hosts, served)]
+
+
+def _names(section: Section, routed: Mapping[str, object], served: Mapping[str, Section]) -> list[str]:
+    """Returns the listener's host name and those of its routes, but for what a more specific listener has."""
+    names = sorted({**routed, section.hostname: None})
+    if len(served) == 1:
+        return names
+    return [name for name in names if next(filter(served.get, widening(name))) == section.hostname]
 
 
 def _in_order(tiers: list[list[Route]]) -> tuple[Rule, ...]:
@@ -98,3 +102,8 @@ def _in_order(tiers: list[list[Route]]) -> tuple[Rule, ...]:
         rules += [each.rule for each in sorted(ranked, key=attrgetter("precedence"))]
         seen.update(tier)
     return tuple(rules)
+
+
+@lru_cache(maxsize=1024)
+def _empty_host(name: str) -> VirtualHost:
+    return VirtualHost(name, ())

@@ -4,7 +4,7 @@ import itertools
 import random
 from fnmatch import fnmatch
 
-from tests.support.gateways import gateway, listener, route, rule_for, translated
+from tests.support.gateways import SECRET, SERVICE, gateway, https, listener, make, route, rule_for, secret, translated
 
 from navarch.ingress.gateway.dependencies import changes
 from navarch.machinery.types import Obj
@@ -85,3 +85,27 @@ def test_only_the_host_of_a_changed_route_is_made_anew() -> None:
     made = translated(*routes, new, last=last, changed=changes("HTTPRoute", routes[1], new))
     before, after = (each.listeners[0].servers[0].handler.hosts for each in (last, made))
     assert [host.hostname for host, was in zip(after, before, strict=True) if host is not was] == ["b"]
+
+
+def random_object(rng: random.Random) -> Obj:
+    listeners = [rng.choice([listener, https])(f"l{n}", hostname=rng.choice(NAMES)) for n in range(rng.randint(1, 2))]
+    made = random_route(rng, rng.choice("abcd"))
+    made["spec"]["parentRefs"][0] |= rng.choice([{}, {}, {"kind": "ListenerSet"}, {"name": "another"}])
+    front = gateway(*listeners, allowedListeners={"namespaces": {"from": rng.choice(["All", "None"])}})
+    more = make("ListenerSet", "front", parentRef={"name": "front"}, listeners=listeners)
+    return rng.choice([*[made] * 6, front, more, SERVICE, make("Service", "web"), SECRET, secret(b"", b"")])
+
+
+def test_a_translation_that_is_kept_up_to_date_is_like_a_new_one() -> None:
+    rng, objects, kept = random.Random(0), {}, translated()
+    for _ in range(600):
+        obj = random_object(rng)
+        key = obj["kind"], obj["metadata"]["name"]
+        old = objects.pop(key, None)
+        if rng.random() < 0.85:
+            objects[key] = obj
+        changed = changes(obj["kind"], old, objects.get(key))
+        if obj["kind"] == "Gateway" or changed & kept.reads:
+            kept = translated(*objects.values(), last=kept, changed=changed)
+        fresh = translated(*objects.values())
+        assert (kept.listeners, kept.placement.counts) == (fresh.listeners, fresh.placement.counts)
