@@ -116,14 +116,14 @@ class ControlPlaneProcess:
 
     def _own_controllers(self) -> list[Entry]:
         """Returns the controllers that only a real cluster has. They are imported while the API server answers already."""
+        from navarch.cluster.addons.definitions import DefinitionController, built_in
         from navarch.cluster.addons.services import AddonServiceController
         from navarch.controllers.certificates.serving_approver import Reserved, ServingApprovingController
         from navarch.controllers.registry import Entry
-        from navarch.netpol.definition import DefinitionController
 
         spec, first = self._config.spec, self._config.node_name
         return [
-            Entry(DefinitionController(self._world), objects.ADDON_MANAGER, 1),
+            Entry(DefinitionController(built_in(), self._world), objects.ADDON_MANAGER, 1),
             Entry(AddonServiceController(spec, first, self._world), objects.ADDON_MANAGER),
             Entry(
                 ServingApprovingController(lambda: Reserved(first, self._names, spec.cidrs)), objects.ADDON_MANAGER, 1

@@ -10,20 +10,27 @@ from tests.support.network_policies import cluster_policy
 from navarch.client.informer import Informer, InformerFactory
 from navarch.client.interface import Client
 from navarch.client.resources import CLUSTER_NETWORK_POLICIES, CUSTOM_RESOURCE_DEFINITIONS
+from navarch.cluster.addons import definitions
+from navarch.cluster.addons.definitions import DefinitionController, Observed, marked
 from navarch.controlloop.loop import ControllerLoop
 from navarch.machinery.clock import RealWorld
 from navarch.machinery.errors import StatusError
+from navarch.machinery.types import Obj
 from navarch.netpol import definition
-from navarch.netpol.definition import NAME, DefinitionController, Observed
 from navarch.testing.inprocess import api_server, until
+
+OURS = marked(definition.definition())
+NAME = OURS["metadata"]["name"]
 
 
 @pytest.fixture
 async def client(monkeypatch: pytest.MonkeyPatch) -> AsyncGenerator[Client]:
-    monkeypatch.setattr(definition, "PAUSE_SECONDS", 0.05)
+    monkeypatch.setattr(definitions, "PAUSE_SECONDS", 0.05)
     async with api_server() as server:
         informers = InformerFactory(server.system, server.world)
-        loop = ControllerLoop(DefinitionController(server.world), server.system, informers, server.world, concurrency=1)
+        loop = ControllerLoop(
+            DefinitionController([OURS], server.world), server.system, informers, server.world, concurrency=1
+        )
         informers.start()
         await loop.start()
         await until("it is served", lambda: server.system.create(CLUSTER_NETWORK_POLICIES, cluster_policy("first")))
@@ -49,16 +56,30 @@ async def test_mistakes_are_refused_by_field(client: Client) -> None:
         assert f"spec.egress[0]{field}: " in refused.value.message
 
 
+def _described(description: str) -> Obj:
+    other = definition.definition()
+    other["spec"]["versions"][0]["schema"]["openAPIV3Schema"]["description"] = description
+    return other
+
+
+async def test_an_earlier_definition_of_ours_is_upgraded(client: Client) -> None:
+    async def is_upgraded() -> bool:
+        return (await client.get(CUSTOM_RESOURCE_DEFINITIONS, NAME))["spec"]["versions"] == OURS["spec"]["versions"]
+
+    await client.patch(CUSTOM_RESOURCE_DEFINITIONS, NAME, marked(_described("Earlier.")), type="merge")
+    await until("it is upgraded", is_upgraded)
+
+
 async def test_another_definition_is_applied_without_conflict_and_stays(client: Client) -> None:
     async def is_disowned() -> bool:
         return "f:versions" not in str((await client.get(CUSTOM_RESOURCE_DEFINITIONS, NAME))["metadata"])
 
     await until("nobody owns the versions", is_disowned)
-    other = definition.definition()
+    other = _described("Theirs.")
     other["metadata"]["annotations"] = {"api-approved.kubernetes.io": "https://example.com/later"}
-    other["spec"]["versions"][0]["schema"]["openAPIV3Schema"]["description"] = "Theirs."
     applied = await client.patch(CUSTOM_RESOURCE_DEFINITIONS, NAME, other, type="apply", field_manager="theirs")
-    assert not DefinitionController(RealWorld()).reconcile(Observed(applied, 0), 0).actions
+    later = marked(_described("A later one of ours."))
+    assert not DefinitionController([OURS], RealWorld()).reconcile(Observed(later, applied, 0), 0).actions
     assert await client.get(CLUSTER_NETWORK_POLICIES, "first")
 
 

@@ -18,12 +18,12 @@ from navarch.client.resources import (
     ROLES,
     STORAGE_CLASSES,
 )
+from navarch.cluster.addons.definitions import built_in
 from navarch.cluster.pki import ADMINISTRATORS, KUBELET_CLIENT
 from navarch.dns import corefile
 from navarch.host import config_file
 from navarch.machinery.errors import StatusError
 from navarch.machinery.types import Obj
-from navarch.netpol.definition import definition
 from navarch.node.identity import GROUP as NODES
 from navarch.node.spec import CONFIG_MAP, CONFIG_MAP_FIELD, ClusterSpec
 
@@ -112,8 +112,9 @@ def _reference(kind: str, name: str) -> Obj:
 async def publish(api: Client, spec: ClusterSpec) -> None:
     """Writes what is missing or differs. A cluster is fresh until it has the role of local volumes."""
     if await _find(api, CLUSTER_ROLES, {"name": LOCAL_VOLUMES}) is None:
-        with suppress(StatusError):  # its controller would come later than the first nodes; one that is there stays
-            await api.create(CUSTOM_RESOURCE_DEFINITIONS, definition())
+        for definition in built_in():  # their controller would come later than the first clients
+            with suppress(StatusError):  # one that is there stays
+                await api.create(CUSTOM_RESOURCE_DEFINITIONS, definition)
         await asyncio.gather(*(_ensure(api, *each) for each in given_once(spec)))
     await asyncio.gather(*(_ensure(api, *each) for each in kept(spec)))
 

@@ -1,0 +1,1 @@
+"""The kinds of Gateway API. They are custom resources, so that the published definitions can take their place."""
