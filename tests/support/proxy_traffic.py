@@ -13,7 +13,7 @@ from contextlib import closing
 from typing import Any, NamedTuple
 
 from aiohttp import web
-from tests.support.envoy_files import FileEnvoy
+from tests.support.envoy import Envoy
 from tests.support.ports import free_port
 from tests.support.proxy_models import listener, server, table, upstream
 
@@ -86,7 +86,7 @@ class Answer(NamedTuple):
 class Site:
     """A new port of the shared Envoy."""
 
-    def __init__(self, envoy: FileEnvoy) -> None:
+    def __init__(self, envoy: Envoy) -> None:
         self.envoy = envoy
         self.port = free_port()
 

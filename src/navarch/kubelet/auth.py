@@ -10,6 +10,7 @@ from typing import Any, NamedTuple
 from weakref import WeakValueDictionary
 
 from navarch.client.interface import Client, Resource
+from navarch.client.resources import TOKEN_REVIEWS
 from navarch.http.messages import Request
 from navarch.machinery import errors
 from navarch.machinery.clock import World
@@ -17,7 +18,6 @@ from navarch.machinery.errors import StatusError
 from navarch.machinery.types import GroupResource
 
 ACCESS_REVIEWS = Resource("authorization.k8s.io", "v1", "subjectaccessreviews", namespaced=False)
-TOKEN_REVIEWS = Resource("authentication.k8s.io", "v1", "tokenreviews", namespaced=False)
 ALLOWED_SECONDS, DENIED_SECONDS, TOKEN_SECONDS = 300.0, 30.0, 120.0
 REMEMBERED = 4096
 VERBS = {"GET": "get", "HEAD": "get", "POST": "create", "PUT": "update", "PATCH": "patch", "DELETE": "delete"}

@@ -160,7 +160,7 @@ def test_weights_share_udp_clients(site: Site) -> None:
 
     with bound() as heavy, bound() as light:
         backends = [
-            Backend(upstream("udp", each.getsockname()[1], protocol="udp"), weight)
+            Backend(upstream(f"udp-{each.fileno()}", each.getsockname()[1], protocol="udp"), weight)
             for each, weight in ((heavy, 4), (light, 1))
         ]
         site.envoy.serve(listener(site.port, server(stream(*backends)), transport="udp"))
