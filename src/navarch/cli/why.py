@@ -14,7 +14,7 @@ from navarch.cli.common import access, cluster_options, output_option, printable
 
 if TYPE_CHECKING:
     from navarch.machinery.types import Obj
-    from navarch.why.engine import Fetch
+    from navarch.why.engine import Fetch, Finding
     from navarch.why.trace import Target
 
 POD = ("pod", "pods", "po")
@@ -33,12 +33,18 @@ def _question(words: Sequence[str], protocol: str) -> tuple[str, Target | None]:
         words = [words[1]] if "/" in words[1] else ["pod", words[1]]
     kind, _, name = "/".join(words).partition("/")
     if kind.lower() not in POD or not name or "/" in name:
-        raise click.UsageError("ask navarch why pod NAME, or navarch why connection POD SERVICE:PORT")
+        raise click.UsageError(
+            "ask navarch why pod NAME, navarch why connection POD SERVICE:PORT, or navarch why url URL"
+        )
     return name, target
 
 
 def _kinds(ctx: click.Context, param: click.Parameter, incomplete: str) -> list[str]:
-    return [] if ctx.params.get("words") else [kind for kind in ("pod", "connection") if kind.startswith(incomplete)]
+    return (
+        []
+        if ctx.params.get("words")
+        else [kind for kind in ("pod", "connection", "url") if kind.startswith(incomplete)]
+    )
 
 
 def _reader(kubeconfig: Obj) -> Fetch:
@@ -66,6 +72,29 @@ def _reader(kubeconfig: Obj) -> Fetch:
     return fetch
 
 
+def _show(title: str, found: Obj, findings: Sequence[Finding], output: str) -> None:
+    from navarch.why import engine
+
+    if output == "json":
+        answer = {**found, "findings": [finding._asdict() for finding in findings]}
+        click.echo(orjson.dumps(answer, option=orjson.OPT_INDENT_2))
+    else:
+        click.echo("\n".join(map(printable, (title, *engine.lines(findings)))))
+
+
+def _url(text: str, method: str, headers: Sequence[str], kubeconfig: Obj, output: str) -> None:
+    from navarch.why import url
+
+    try:
+        question = url.parse(text, method, headers)
+    except ValueError as error:
+        raise click.UsageError(str(error)) from None
+    findings = url.explain(question, _reader(kubeconfig))
+    _show(f"{question.request.method} {text}", {"url": text}, findings, output)
+    if findings[-1].result == "failed":
+        raise SystemExit(1)
+
+
 @click.command("why")
 @cluster_options
 @click.option("-n", "--namespace", default="", help="The pod's namespace. [default: that of the context]")
@@ -76,27 +105,41 @@ def _reader(kubeconfig: Obj) -> Fetch:
     show_default=True,
     help="The connection's protocol.",
 )
+@click.option("-X", "--method", default="GET", show_default=True, help="The method of the request for a URL.")
+@click.option("-H", "--header", "headers", multiple=True, help="A header of that request, as 'NAME: VALUE'.")
 @output_option
-@click.argument("words", metavar="pod NAME | connection POD TARGET:PORT", nargs=-1, shell_complete=_kinds)
+@click.argument("words", metavar="pod NAME | connection POD TARGET:PORT | url URL", nargs=-1, shell_complete=_kinds)
 def command(
-    name: str, state_root: Path, run_root: Path, namespace: str, protocol: str, output: str, words: Sequence[str]
+    name: str,
+    state_root: Path,
+    run_root: Path,
+    namespace: str,
+    protocol: str,
+    method: str,
+    headers: Sequence[str],
+    output: str,
+    words: Sequence[str],
 ) -> None:
-    """Say why a pod is where it is, or nowhere; or what is the first thing that stops a connection from it.
+    """Say why a pod is where it is, or nowhere; or what is the first thing that stops a connection or a request.
 
     \b
     navarch why pod web-0 -n shop
     navarch why connection web-0 db:5432
     navarch why connection web-0 pod/db-0:5432
     navarch why connection web-0 192.0.2.7:514 --protocol udp
+    navarch why url https://app.local/cart -X POST -H 'Version: beta'
 
     It asks the cluster of your current context, in that context's namespace and with your rights, as kubectl does.
-    The exit status is 1 where something stops the connection.
+    The exit status is 1 where something stops the connection or the request.
     """
     from urllib.parse import quote
 
     from navarch.client.resources import PODS
     from navarch.why import engine, pod
 
+    if len(words) == 2 and words[0] == "url":
+        _url(words[1], method, headers, access(name, state_root, run_root), output)
+        return
     pod_name, target = _question(words, protocol)
     kubeconfig = access(name, state_root, run_root)
     namespace = namespace or kubeconfig["contexts"][0]["context"].get("namespace", "default")
@@ -116,10 +159,6 @@ def command(
         title, found = f"{title} to {words[2]}", {"source": f"{namespace}/{pod_name}", "target": target._asdict()}
     else:
         findings = pod.explain(found, fetch)
-    if output == "json":
-        answer = {**found, "findings": [finding._asdict() for finding in findings]}
-        click.echo(orjson.dumps(answer, option=orjson.OPT_INDENT_2))
-    else:
-        click.echo("\n".join(map(printable, (title, *engine.lines(findings)))))
+    _show(title, found, findings, output)
     if target and findings[-1].result == "failed":
         raise SystemExit(1)

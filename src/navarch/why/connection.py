@@ -39,10 +39,10 @@ def _has_address(pod: Obj) -> Finding:
     key = key_of(pod)
     if addresses := pod_ips(pod):
         return Finding("ok", f"pod {key} has {', '.join(addresses)} on node {pod['spec'].get('nodeName')}")
-    return Finding("failed", f"pod {key} has no address: it is {phase_of(pod)}", _ask_why(pod))
+    return Finding("failed", f"pod {key} has no address: it is {phase_of(pod)}", ask_why(pod))
 
 
-def _ask_why(pod: Obj) -> str:
+def ask_why(pod: Obj) -> str:
     return f"see navarch why pod {key_of(pod).name} -n {key_of(pod).namespace}"
 
 
@@ -54,7 +54,7 @@ def _dns_name(trace: Trace) -> Iterator[Finding]:
     if ours and not names.in_hosts_file(trace.source, host):
         yield from _name_server(trace)
     if found.addresses:
-        yield Finding("ok", f"{found.name} is {_some(found.addresses)}")
+        yield Finding("ok", f"{found.name} is {some(found.addresses)}")
     elif found.forwarded and (found.service or not ours):
         hints = [meant] if not found.service and (meant := _meant(trace)) else []
         yield Finding(
@@ -113,10 +113,10 @@ def _service(trace: Trace) -> Iterator[Finding]:
         yield Finding("failed", f"{name} is left to another proxy", "remove the label that ends in service-proxy-name")
     elif not (found := trace.port_of(service)):
         ports = [f"{each['port']}/{each['protocol']}" for each in service["spec"]["ports"]]
-        yield Finding("failed", f"{name} has no port {port}", f"use {_some(ports)}, or add it to spec.ports")
+        yield Finding("failed", f"{name} has no port {port}", f"use {some(ports)}, or add it to spec.ports")
     elif found.source_ranges and not _within(trace.source_for(found.front.address), found.source_ranges):
         remedy = "use the Service's name, or add the pod's range to spec.loadBalancerSourceRanges"
-        yield Finding("failed", f"the load balancer of {name} lets in only {_some(found.source_ranges)}", remedy)
+        yield Finding("failed", f"the load balancer of {name} lets in only {some(found.source_ranges)}", remedy)
     else:
         yield Finding("ok", f"{name} has port {port}")
 
@@ -125,7 +125,7 @@ def _endpoints(trace: Trace) -> Iterator[Finding]:
     if not (service := trace.service):
         return
     if trace.endpoints:
-        yield Finding("ok", _some([f"{address} port {port}" for address, port in trace.endpoints]))
+        yield Finding("ok", some([f"{address} port {port}" for address, port in trace.endpoints]))
         if len(trace.endpoints) > MAX_DESTINATIONS:
             yield Finding("unknown", f"only the first {MAX_DESTINATIONS} are looked at")
         return
@@ -134,10 +134,10 @@ def _endpoints(trace: Trace) -> Iterator[Finding]:
         reason = f"spec.internalTrafficPolicy is Local, and no ready endpoint is on node {trace.node}"
         yield Finding("failed", reason, "set it to Cluster, or run the pods on every node with a DaemonSet")
     else:
-        yield Finding("failed", *_why_no_endpoint(trace, service))
+        yield Finding("failed", *why_no_endpoint(trace, service))
 
 
-def _why_no_endpoint(trace: Trace, service: Obj) -> tuple[str, str]:
+def why_no_endpoint(trace: Trace, service: Obj) -> tuple[str, str]:
     """Returns a reason and a remedy."""
     spec, (namespace, name) = service["spec"], key_of(service)
     selector = ",".join(f"{key}={value}" for key, value in (spec.get("selector") or {}).items())
@@ -156,7 +156,7 @@ def _why_no_endpoint(trace: Trace, service: Obj) -> tuple[str, str]:
             reason = f"no container of its pods has a {port['protocol']} port named {port['targetPort']}"
             return reason, "give the container's port that name, or set the Service's targetPort to its number"
     if not any(map(is_ready, pods)):
-        return f"none of its pods is ready: {_some([key_of(pod).name for pod in pods])}", _ask_why(pods[0])
+        return f"none of its pods is ready: {some([key_of(pod).name for pod in pods])}", ask_why(pods[0])
     return f"it has ready pods, but none is an endpoint of {trace.target.host}", f"see {slices}"
 
 
@@ -183,7 +183,7 @@ def _route(trace: Trace) -> Iterator[Finding]:
         elif name in trace.silent_nodes:
             remedy = "see that it runs, and that no firewall between the two drops the pod network's packets"
             yield Finding("failed", f"node {name} does not answer node {trace.node}", remedy)
-    yield Finding("ok", f"the nodes are ready: {_some(list(nodes))}")
+    yield Finding("ok", f"the nodes are ready: {some(list(nodes))}")
 
 
 def _is_unassigned(facts: Facts, address: str) -> bool:
@@ -217,11 +217,11 @@ def _listens(trace: Trace, end: Destination) -> Finding:
         return Finding("ok", f"{end if len(trace.destinations) == 1 else 'every pod'} listens on {port}")
     if bound:
         return Finding(
-            "failed", f"{end} listens on {port} only at {_some(bound)}", f"make its server listen at {anywhere}"
+            "failed", f"{end} listens on {port} only at {some(bound)}", f"make its server listen at {anywhere}"
         )
     others = sorted({f"{each['port']}/{each['protocol']}" for each in sockets})
     use = "set the Service's targetPort to" if trace.proxied else "use"
-    remedy = f"{use} a port that is open: {_some(others)}" if others else "no port of it is open: see kubectl logs"
+    remedy = f"{use} a port that is open: {some(others)}" if others else "no port of it is open: see kubectl logs"
     if trace.loopback:
         remedy = f"{trace.target.host} is the pod itself: reach another pod by the name of its Service"
     return Finding("failed", f"nothing in {end} listens on {port}", remedy)
@@ -231,7 +231,7 @@ def _within(address: str, ranges: Sequence[str]) -> bool:
     return bool(address) and any(ip_address(address) in ip_network(each, strict=False) for each in ranges)
 
 
-def _some(items: Sequence[str]) -> str:
+def some(items: Sequence[str]) -> str:
     return ", ".join(items[:4]) + (f" and {len(items) - 4} more" if len(items) > 4 else "")
 
 
