@@ -3,11 +3,11 @@
 import asyncio
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
-from typing import Any, NamedTuple
 
 from tests.support.custom import DEFINITIONS, Rig, definition, rig, version
 from tests.support.gateways import CLASS, SERVICE, complaints, gateway, listener, make, route
 from tests.support.hollow import until
+from tests.support.outside import Outside
 
 from navarch.client.informer import InformerFactory
 from navarch.controlloop.loop import ControllerLoop
@@ -15,52 +15,11 @@ from navarch.ingress.gateway.classes import ClassController
 from navarch.ingress.gateway.controller import controllers
 from navarch.ingress.gateway.fields import entries
 from navarch.ingress.gateway.references import GROUP, RESOURCES
-from navarch.ingress.model import Proxy
 from navarch.machinery.clock import RealWorld
-from navarch.machinery.types import Key, Obj, key_of
+from navarch.machinery.types import Obj, key_of
 
 BASE = f"/apis/{GROUP}/v1/namespaces/default"
 FRONT, ROUTE, SET = f"{BASE}/gateways/front", f"{BASE}/httproutes/web", f"{BASE}/listenersets/more"
-
-
-class Deployed(NamedTuple):
-    addresses: tuple[Obj, ...] = ({"ip": "192.0.2.1"},)
-    ready: bool = True
-    problem: str = ""
-
-
-class Outside:
-    """Notes what the proxies and their deployer are told."""
-
-    reserved_ports = ()
-    proxy_key = staticmethod(key_of)
-
-    def __init__(self) -> None:
-        self.published: dict[Key, Proxy] = {}
-        self.asked: tuple[Any, ...] = ()
-
-    def publish(self, proxy: Proxy) -> None:
-        self.published[proxy.key] = proxy
-
-    def withdraw(self, key: Key) -> None:
-        del self.published[key]
-
-    def watches(self, owner_kind: str) -> list[Any]:
-        return []
-
-    def observe(self, owner: Obj, caches: Any) -> Deployed:
-        return Deployed()
-
-    def actions(self, deployed: Deployed, proxy: Proxy | None, *more: Any) -> list[Any]:
-        self.asked = more
-        return []
-
-    async def does(self, *actions: str) -> None:
-        def done() -> bool:
-            hosts = [host for each in self.published.values() for host in each.listeners[0].servers[0].handler.hosts]
-            return tuple(type(rule.action).__name__ for host in hosts for rule in host.rules) == actions
-
-        await until(f"the proxy's rules are {actions}", done)
 
 
 async def define(api: Rig, kind: str) -> None:

@@ -1,0 +1,204 @@
+"""Reads one Ingress by itself, with the Services and Secrets that it names."""
+
+from __future__ import annotations
+
+import re
+from dataclasses import replace
+from typing import Literal, NamedTuple
+
+from navarch.api.objects import annotations_of
+from navarch.client.interface import Resource
+from navarch.client.resources import SECRETS, SERVICES
+from navarch.controlloop.plan import Caches
+from navarch.ingress import model
+from navarch.ingress.certificates import read_certificate
+from navarch.ingress.gateway.fields import Problem, check, entries, hostname, part, seniority
+from navarch.ingress.ingresses import policies
+from navarch.ingress.ingresses.annotations import PREFIX, read_annotations
+from navarch.ingress.matching import covers
+from navarch.ingress.model import ANY_HOST, Match, PathMatch, PathRewrite, Respond, Rule
+from navarch.ingress.upstreams import upstream
+from navarch.ingress.validation import path_problem, regex_problem
+from navarch.machinery.patterns import compiled
+from navarch.machinery.types import Obj, key_of
+
+ACME = "/.well-known/acme-challenge/"
+MAX_PATHS = 1000
+MAX_GUARDS = 20_000
+"""Ranges, users and origins of one Ingress, counted once for each of its paths."""
+
+
+class Place(NamedTuple):
+    """What only one Ingress can have on a host."""
+
+    path: str
+    kind: Literal["exact", "prefix", "default"]
+
+
+DEFAULT = Place("", "default")
+
+
+class Reading:
+    """What an Ingress asks for, whatever others do. It does not change once it is made."""
+
+    def __init__(self, ingress: Obj, caches: Caches) -> None:
+        self.key, self.seniority = key_of(ingress), seniority(ingress)
+        self.source = model.Source("Ingress", *self.key)
+        self.values, self.problems, unmet = read_annotations(annotations_of(ingress))
+        self.rules: dict[str, dict[Place, Rule]] = {}
+        self.certificates: dict[str, model.Certificate | None] = {}
+        self.secret_names: dict[str, str] = {}
+        self.closed = f"{', '.join(unmet)} cannot be enforced" if unmet else ""
+        self._substance, self._caches = substance(ingress), caches
+        self._read: list[tuple[Resource, str, Obj | None]] = []
+        if f"{PREFIX}cors-allow-origin" in annotations_of(ingress) and "cors-allow-origin" not in self.values:
+            self.values["enable-cors"] = False
+        self._access, self._cors = policies.access(self.values, self._basic_auth()), policies.cors(self.values)
+        self._read_paths(paths_of(ingress))
+        for each in entries(ingress, "spec", "tls")[:MAX_PATHS]:
+            self._read_tls(each)
+        if self.closed:
+            self.problems.insert(0, Problem("Closed", f"all requests get 503: {self.closed}"))
+
+    def is_current(self, ingress: Obj, caches: Caches) -> bool:
+        return self._substance == substance(ingress) and all(
+            caches[resource].get(self.key.namespace, name) is seen for resource, name, seen in self._read
+        )
+
+    def _get(self, resource: Resource, name: str) -> Obj:
+        found = self._caches[resource].get(self.key.namespace, name)
+        self._read.append((resource, name, found))
+        if found is None:
+            raise ValueError(f'{resource.plural} "{name}" not found in namespace {self.key.namespace}')
+        return found
+
+    def _basic_auth(self) -> model.BasicAuth | None:
+        if not self.values.keys() & {"auth-type", "auth-secret"}:
+            return None
+        name = self.values.get("auth-secret", "").removeprefix(f"{self.key.namespace}/")
+        try:
+            auth, problem = policies.basic_auth(self.values, self._get(SECRETS, name))
+        except ValueError as error:
+            self.closed = self.closed or str(error)
+            return None
+        if problem:
+            self.problems.append(Problem("InvalidPassword", f"some users cannot log in: {problem}"))
+        return auth
+
+    def _read_paths(self, paths: list[tuple[str, Obj]]) -> None:
+        guards = sum(len(each) for each in self.values.values() if isinstance(each, tuple))
+        guards += len(self._access.basic_auth.users) if self._access and self._access.basic_auth else 0
+        if len(paths) > MAX_PATHS or len(paths) * guards > MAX_GUARDS:
+            self.closed = "the Ingress is too large; split it"
+        for host, path in paths[:MAX_PATHS]:
+            try:
+                place, match = self._match(path)
+                self.rules.setdefault(_host(host), {}).setdefault(place, self._rule(place, match, path["backend"]))
+            except ValueError as error:
+                self.problems.append(Problem("InvalidPath", f"{path.get('path')!r} of {host} is left out: {error}"))
+        if self.values.get("app-root", "/") != "/":
+            action = model.Redirect(path=PathRewrite("full", self.values["app-root"]))
+            root = Rule(source=self.source, match=Match(path=PathMatch("exact", "/")), action=action)
+            for rules in self.rules.values():
+                rules[Place("/", "exact")] = root
+
+    def _match(self, path: Obj) -> tuple[Place, PathMatch]:
+        if "pathType" not in path:
+            return DEFAULT, PathMatch()
+        value = path.get("path") or "/"
+        if path["pathType"] == "Exact":
+            check(path_problem(value))
+            return Place(value, "exact"), PathMatch("exact", value)
+        if value != "/" and (self.values.get("use-regex") or "rewrite-target" in self.values):
+            check(regex_problem(value))
+            pattern = f"(?i)(?:{value}).*"
+        else:
+            check(path_problem(value))
+            if path["pathType"] == "Prefix" or value == "/":
+                prefix = value.rstrip("/") or "/"
+                return Place(prefix, "prefix"), PathMatch("prefix", prefix)
+            pattern = f"{re.escape(value)}.*"
+        check(regex_problem(pattern))
+        return Place(value, "prefix"), PathMatch("regex", pattern)
+
+    def _rule(self, place: Place, match: PathMatch, backend: Obj) -> Rule:
+        source = self.source._replace(section=place.path or "default")
+        rule = Rule(source=source, match=Match(path=match), action=Respond(503, self.closed))
+        if self.closed:
+            return rule
+        if re.fullmatch(re.escape(ACME) + r"[\w-]+", place.path):  # cert-manager may add a challenge to any Ingress
+            return replace(rule, action=self._forward(backend, None))
+        prefix = self.values.get("x-forwarded-prefix")
+        return replace(
+            rule,
+            action=policies.redirect(self.values) or self._forward(backend, self._rewrite(place, match)),
+            request_headers=model.HeaderChanges(set=(("x-forwarded-prefix", prefix),)) if prefix else None,
+            cors=self._cors,
+            access=self._access,
+        )
+
+    def _rewrite(self, place: Place, match: PathMatch) -> PathRewrite | None:
+        target = self.values.get("rewrite-target")
+        if target in (None, place.path) or place == DEFAULT:
+            return None
+        groups = compiled(match.value).expression.groups if match.type == "regex" else 0
+        value = re.sub(r"\$(\d)", lambda found: rf"\{found[1]}" if int(found[1]) <= groups else "", target)
+        return PathRewrite("regex" if "\\" in value else "full", value or "/")
+
+    def _forward(self, backend: Obj, rewrite: PathRewrite | None) -> model.Action:
+        values, port = self.values, part(backend, "service", "port")
+        protocol = values.get("backend-protocol", "http")
+        try:
+            check("" if backend.get("service") else "resource backends are not supported; name a Service")
+            service = self._get(SERVICES, backend["service"]["name"])
+            found = upstream(
+                service, port.get("name") or port.get("number", 0), "http2" if "grpc" in protocol else "http"
+            )
+        except ValueError as error:
+            self.problems.append(Problem("InvalidBackend", str(error)))
+            return Respond(503, str(error))
+        tls = model.BackendTls(trust="anybody") if protocol in ("https", "grpcs") else None
+        found = replace(found, tls=tls, connect_timeout=values.get("proxy-connect-timeout", found.connect_timeout))
+        return model.Forward(
+            backends=(model.Backend(found),),
+            host=values.get("upstream-vhost", ""),
+            path=rewrite,
+            idle_timeout=max(values.get("proxy-read-timeout", 0), values.get("proxy-send-timeout", 0)) or None,
+            sticky=policies.sticky(values),
+        )
+
+    def _read_tls(self, tls: Obj) -> None:
+        """A certificate counts for the hosts that this Ingress serves."""
+        try:
+            certificate = read_certificate(self._get(SECRETS, tls.get("secretName", "")))
+        except ValueError as error:
+            certificate = None
+            self.problems.append(Problem("InvalidCertificate", str(error)))
+        for name in (tls.get("hosts") or [ANY_HOST])[:MAX_PATHS]:
+            hosts = [name] if name in self.rules else []
+            if not hosts or name.startswith("*"):
+                hosts = [host for host in self.rules if covers(name, host) or covers(host, name)]
+            if not hosts:
+                self.problems.append(Problem("InvalidCertificate", f"no rule serves the TLS host {name}"))
+            for host in hosts:
+                served = host if covers(name, host) else name
+                if served == name or served not in self.certificates:
+                    self.certificates[served], self.secret_names[served] = certificate, tls.get("secretName", "")
+
+
+def substance(ingress: Obj) -> tuple[object, ...]:
+    """Returns what a translation depends on."""
+    return ingress.get("spec"), ingress["metadata"].get("annotations"), ingress["metadata"].get("uid")
+
+
+def paths_of(ingress: Obj) -> list[tuple[str, Obj]]:
+    """Returns the paths with their hosts. The default backend is a path without a type, on each host."""
+    rules = [(each.get("host") or ANY_HOST, each) for each in entries(ingress, "spec", "rules")]
+    paths = [(host, path) for host, rule in rules for path in entries(rule, "http", "paths")]
+    if default := part(ingress, "spec", "defaultBackend"):
+        paths += [(host, {"backend": default}) for host in dict(rules) or [ANY_HOST]]
+    return paths
+
+
+def _host(name: str) -> str:
+    return name if name == ANY_HOST else hostname(name, wildcard=True)

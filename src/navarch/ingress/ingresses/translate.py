@@ -1,0 +1,70 @@
+"""Translates the Ingresses of one class into the listeners of its proxy."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterable
+from dataclasses import dataclass, field
+
+from navarch.controlloop.plan import Caches
+from navarch.ingress.gateway.fields import Problem
+from navarch.ingress.ingresses.hosts import Host, merge
+from navarch.ingress.ingresses.reading import Reading
+from navarch.ingress.model import ANY_HOST, Listener, RouteTable, Server, Source, VirtualHost
+from navarch.machinery.types import Key, Obj, key_of
+
+
+@dataclass(frozen=True, slots=True)
+class Translation:
+    listeners: tuple[Listener, ...] = ()
+    readings: dict[Key, Reading] = field(default_factory=dict)
+    hosts: dict[str, Host] = field(default_factory=dict)
+
+    def problems(self) -> dict[Key, list[Problem]]:
+        found = {key: list(dict.fromkeys(each.problems)) for key, each in self.readings.items()}
+        for host in self.hosts.values():
+            for key, problem in host.problems:
+                found[key].append(problem)
+        return found
+
+
+def translate(
+    class_name: str, ingresses: Iterable[Obj], caches: Caches, last: Translation | None = None, *, http3: bool = False
+) -> Translation:
+    """What has not changed since `last` is kept."""
+    last = last or Translation()
+    readings: dict[Key, Reading] = {}
+    for ingress in ingresses:
+        old = last.readings.get(key := key_of(ingress))
+        readings[key] = old if old and old.is_current(ingress, caches) else Reading(ingress, caches)
+    by_host = defaultdict[str, list[Reading]](list)
+    for reading in sorted(readings.values(), key=lambda each: each.seniority):
+        for name in reading.rules | reading.certificates:
+            by_host[name].append(reading)
+    hosts: dict[str, Host] = {}
+    for name, named in by_host.items():
+        kept = last.hosts.get(name)
+        hosts[name] = kept if kept and kept.readings == named else merge(name, named)
+    has_default = ANY_HOST in hosts and hosts[ANY_HOST].has_default
+    plain = _table("http", {name: each.plain for name, each in hosts.items()}, has_default=has_default)
+    secure = _table("https", {name: each.secure for name, each in hosts.items()}, has_default=has_default)
+    listeners = [Listener(port=80, servers=(Server(source=Source("IngressClass", "", class_name), handler=plain),))]
+    if servers := tuple(
+        Server(source=each.tls[0], server_name=name, tls=each.tls[1], handler=secure)
+        for name, each in hosts.items()
+        if each.tls
+    ):
+        listeners.append(Listener(port=443, transport="tls", servers=servers, http3=http3))
+    return Translation(tuple(listeners), readings, hosts)
+
+
+def _table(name: str, hosts: dict[str, VirtualHost], *, has_default: bool) -> RouteTable:
+    """What a wildcard leaves goes to the rules without a host; what another host leaves, to the default backend."""
+    hostless = hosts[ANY_HOST].rules if ANY_HOST in hosts else ()
+    default = hostless[-1:] if has_default else ()
+
+    def completed(host: VirtualHost) -> VirtualHost:
+        rest = hostless if host.hostname.startswith("*.") else default
+        return VirtualHost(host.hostname, host.rules + rest) if rest and host.hostname != ANY_HOST else host
+
+    return RouteTable(name, tuple(completed(each) for each in hosts.values() if each.rules))

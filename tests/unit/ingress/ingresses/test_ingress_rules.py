@@ -1,0 +1,86 @@
+"""Which Ingress takes a request, and what the others are told."""
+
+import pytest
+from tests.support.gateways import SECRET, SERVICE, rule_for
+from tests.support.ingresses import answer, ingress, secured, translated
+
+from navarch.ingress.ingresses.annotations import PARSERS
+from navarch.ingress.ingresses.translate import Translation
+
+
+def told(made: Translation) -> list[str]:
+    return [f"{key.name} {each.reason}" for key, problems in made.problems().items() for each in problems]
+
+
+@pytest.mark.parametrize(
+    ("rule", "kind", "taken", "left"),
+    [
+        ("a.test/x/", "Prefix", "a.test/x", "a.test/xy"),
+        ("a.test/x", "Exact", "a.test/x", "a.test/x/"),
+        ("a.test/x.", "ImplementationSpecific", "a.test/x.y", "a.test/xy"),
+        ("*.test/", "Prefix", "a.test/", "b.a.test/"),
+    ],
+)
+def test_what_no_rule_takes_goes_to_the_default_backend(rule: str, kind: str, taken: str, left: str) -> None:
+    default = ingress("b") | {"spec": {"defaultBackend": {"service": {"name": "other", "port": {"number": 80}}}}}
+    made = translated(ingress("a", rule, kind=kind), default)
+    assert (answer(made, taken), answer(made, left)) == ("web", "other")
+
+
+def test_the_oldest_wins() -> None:
+    young, old = ingress("a"), ingress("b", to="other")
+    young["metadata"]["creationTimestamp"], old["metadata"]["creationTimestamp"] = "2026", "2025"
+    made = translated(young, old)
+    assert (answer(made), told(made)) == ("other", ["a Conflict"])
+
+
+def test_another_namespace_gets_neither_a_canary_nor_the_certificate() -> None:
+    theirs = [each | {"metadata": each["metadata"] | {"namespace": "z"}} for each in (SERVICE, SECRET)]
+    canary = ingress("z/b", canary="true", canary_weight="50")
+    made = translated(ingress(), canary, secured(ingress("z/c", "app.test/c")), *theirs)
+    assert (answer(made), len(made.listeners), told(made)) == ("web", 1, ["b InvalidCanary", "c Conflict"])
+
+
+def test_a_canary_is_guarded_as_its_main_ingress() -> None:
+    canary = ingress("b", to="other", canary="true", canary_weight="10", canary_by_header="X", canary_by_cookie="c")
+    made = translated(ingress(whitelist_source_range="10.0.0.1"), canary)
+    assert answer(made) == "web other"
+    assert answer(made, cookie="a=b; c=always") == "other"
+    assert answer(made, cookie="c=always", x="never") == "web"
+    assert rule_for(made, headers={"x": "always"}).access.allowed_cidrs == ("10.0.0.1/32",)
+
+
+@pytest.mark.parametrize(
+    "guard",
+    [
+        {"auth_url": "http://a/#;\nssl_engine x;"},
+        {"auth_tls_match_cn": "CN=a #(\n){}}"},
+        {"auth_type": "basic", "auth_secret": "kube-system/tls"},
+        {"auth_type": "basic", "auth_secret": "../../tls"},
+        {"auth_type": "basic", "auth_secret": "tls"},
+        {"whitelist_source_range": "10.0.0.0/33"},
+        {"server_snippet": "deny all;"},
+    ],
+)
+def test_a_guard_that_cannot_work_closes_its_paths(guard: dict[str, str]) -> None:
+    made = translated(ingress("a", "app.test/admin", **guard), ingress("b"))
+    assert (answer(made, "app.test/admin"), answer(made), told(made)[0]) == (503, "web", "a Closed")
+
+
+@pytest.mark.parametrize("name", [*PARSERS, "configuration-snippet", "mirror-target", "mirror-host"])
+def test_injected_text_is_refused(name: str) -> None:
+    made = translated(ingress(**{name: '/a";\r\nevil /etc;#'}))
+    assert told(made)
+    assert "evil" not in repr(made.listeners)
+
+
+@pytest.mark.parametrize("path", ["a\nalias /;", "a)|(", "(?!a)", r"\Q", "(a{99}){99}"])
+def test_a_hostile_path_is_left_out(path: str) -> None:
+    made = translated(ingress("a", f"app.test/{path}", "other", use_regex="true"), ingress("b"))
+    assert (answer(made), told(made)) == ("web", ["a InvalidPath"])
+
+
+def test_a_challenge_is_answered_before_there_is_a_certificate() -> None:
+    url = "app.test/.well-known/acme-challenge/token"
+    made = translated(secured(ingress(auth_url="http://a"), "missing"), ingress("solver", url, "other", "Exact"))
+    assert (answer(made, url), answer(made)) == ("other", 308)
