@@ -8,15 +8,18 @@ from functools import cached_property
 from typing import NamedTuple
 
 from navarch.client.interface import Resource
-from navarch.client.resources import CONFIG_MAPS, GATEWAYS, SECRETS
+from navarch.client.resources import CONFIG_MAPS, GATEWAYS, INGRESS_CLASSES, INGRESSES, SECRETS
 from navarch.ingress.gateway.attachment import class_of, verdicts
 from navarch.ingress.gateway.classes import class_name, is_ours
-from navarch.ingress.gateway.fields import entries
+from navarch.ingress.gateway.fields import Problem, entries
 from navarch.ingress.gateway.references import RESOURCES, ROUTES, Reader, index_values, ref_of, target_of
 from navarch.ingress.gateway.routes import read_route
 from navarch.ingress.gateway.translate import translate
+from navarch.ingress.ingresses.controller import ingresses_of
+from navarch.ingress.ingresses.reading import paths_of
+from navarch.ingress.ingresses.translate import translate as translate_ingresses
 from navarch.ingress.matching import covers
-from navarch.ingress.model import ANY_HOST, CLASS, Listener, Source
+from navarch.ingress.model import ANY_HOST, CLASS, CONTROLLER, Listener, Source
 from navarch.machinery.types import Key, Obj, key_of
 from navarch.why.engine import Facts, Finding
 
@@ -98,6 +101,23 @@ def gateways(caches: FactCaches, host: str, port: int) -> Iterator[Entrance | Fi
                 yield _left_out(section.source, f"its class {class_name(gateway)} {why}", remedy)
             elif problem := section.refused or translation.refused or (not section.served and section.unresolved):
                 yield _left_out(section.source, problem.message)
+
+
+def ingress_classes(caches: FactCaches, host: str) -> Iterator[Entrance | Finding]:
+    """Yields the classes of ours that have Ingresses, and what is wrong with Ingresses for this host."""
+    problems: dict[Key, list[Problem]] = {}
+    for found in caches[INGRESS_CLASSES].list():
+        if found["spec"].get("controller") == CONTROLLER and (members := list(ingresses_of(found, caches))):
+            translation = translate_ingresses(key_of(found).name, members, caches)
+            problems |= translation.problems()
+            yield Entrance(found | {"kind": "IngressClass"}, translation.listeners)
+    for ingress in caches[INGRESSES].list():
+        if any(covers(name or ANY_HOST, host) for name, _ in paths_of(ingress)):
+            key = key_of(ingress)
+            source = Source("Ingress", *key)
+            if key not in problems:
+                yield _left_out(source, "it has no class of Navarch's", f"set spec.ingressClassName to {CLASS}")
+            yield from (_left_out(source, each.message) for each in problems.get(key, ()))
 
 
 def refused_routes(caches: FactCaches, host: str) -> Iterator[Finding]:

@@ -77,6 +77,7 @@ class Visit:
         host = self.question.request.host
         return [
             *entrances.gateways(self.caches, host, self.question.port),
+            *entrances.ingress_classes(self.caches, host),
             *entrances.refused_routes(self.caches, host),
         ]
 
@@ -144,7 +145,7 @@ def _failed(visit: Visit, reason: str, remedy: str) -> Finding:
 def _listener(visit: Visit) -> Iterator[Finding]:
     scheme, port, server_name, _ = visit.question
     if not visit.ways:
-        remedy = "give a Gateway such a listener; see kubectl get gateways,ingresses -A"
+        remedy = "give a Gateway such a listener, or an Ingress this host (for https in spec.tls too)"
         yield _failed(visit, f"nothing takes {scheme} for {server_name} on port {port}", remedy)
         return
     way, *others = visit.ways[:MAX_DETAILS]

@@ -38,7 +38,17 @@ def service(name: str, **spec: object) -> Obj:
     return made("Service", name, "v1", selector={"app": name}, ports=[{"port": 80, "targetPort": 8080}], **spec)
 
 
+def ingress(name: str, class_name: str) -> Obj:
+    path = {"path": "/", "pathType": "Prefix", "backend": {"service": {"name": "web", "port": {"number": 80}}}}
+    rules = [{"host": f"{name}.local", "http": {"paths": [path]}}]
+    tls = [{"hosts": [f"{name}.local"], "secretName": "lost"}]
+    return made("Ingress", name, "networking.k8s.io/v1", ingressClassName=class_name, rules=rules, tls=tls)
+
+
 OBJECTS = [
+    made("IngressClass", "navarch", "networking.k8s.io/v1", controller=CONTROLLER),
+    ingress("old", "navarch"),
+    ingress("foreign", "nginx"),
     made("GatewayClass", "navarch", controllerName=CONTROLLER),
     gateway("door", 80),
     gateway("classless", 81, "nginx"),
@@ -101,6 +111,9 @@ def shop() -> Iterator[Cluster]:
         ("missing.local", 1, "Service default/missing does not exist"),
         ("empty.local", 1, "no pod has the labels app=empty"),
         ("db.local", 1, "NetworkPolicy default/closed"),
+        ("old.local", 1, "no proxy runs for IngressClass navarch"),
+        ("https://old.local", 1, '"lost" not found'),
+        ("foreign.local", 1, "set spec.ingressClassName to navarch"),
         ("ftp://web.local", 2, "write the URL as"),
     ],
 )
