@@ -50,7 +50,7 @@ class LoopbackBackends(Backends):
     def slices_of(self, key: Key) -> list[Obj]:
         piece = {"addressType": "IPv4", "endpoints": [{"addresses": [HOST]}]}
         ports = [{"port": port, "protocol": each} for port in self._ports.get(key, ()) for each in ("TCP", "UDP")]
-        return [piece | {"ports": ports}]
+        return [piece | {"ports": [each | name for each in ports for name in ({}, {"name": "http"})]}]
 
 
 class Plane:

@@ -31,6 +31,7 @@ SECTIONS = {
     },
     "Without a cluster": {
         "simulate": "Try things out: scheduling, and a control plane while things go wrong.",
+        "ingress": "Turn Ingresses into Gateway API.",
         "envtest": "Print a folder of programs for an operator's tests.",
         "version": "Say which version this is, and of which Kubernetes.",
         "completion": "Print a shell's completion of these commands.",

@@ -52,7 +52,8 @@ def ingress_lack(ingress: Obj, caches: Caches) -> Lack | None:
     if _has_address(ingress) or (name and caches[INGRESS_CLASSES].get("", name) is not None):
         return None
     found = f'there is no ingress class "{name}"' if name else "it names no ingress class"
-    return Lack("NoIngressController", f"No ingress controller in this cluster serves this Ingress: {found}")
+    remedy = f"create {'that' if name else 'a default'} IngressClass with spec.controller navarch.io/ingress"
+    return Lack("NoIngressController", f"No ingress controller in this cluster serves this Ingress: {found}; {remedy}")
 
 
 class Observed(NamedTuple):

@@ -136,7 +136,7 @@ class Lister(Protocol):
 
 
 class Caches(Protocol):
-    def __getitem__(self, resource: Resource) -> Lister: ...
+    def __getitem__(self, resource: Resource, /) -> Lister: ...
 
 
 @dataclass(frozen=True, slots=True)

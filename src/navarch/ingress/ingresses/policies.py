@@ -59,6 +59,10 @@ def access(values: Obj, auth: BasicAuth | None) -> Access | None:
     return None if found == Access() else found
 
 
+def keeps_out(rules: Access) -> bool:
+    return bool(rules.allowed_cidrs or rules.denied_cidrs or rules.basic_auth)
+
+
 def _rate_limit(values: Obj) -> RateLimit | None:
     limits = [
         RateLimit(requests=values[name], period=period, burst=values[name] * values.get("limit-burst-multiplier", 5))

@@ -12,7 +12,7 @@ from navarch.client.resources import SECRETS, SERVICES
 from navarch.controlloop.plan import Caches
 from navarch.ingress import model
 from navarch.ingress.certificates import read_certificate
-from navarch.ingress.gateway.fields import Problem, check, entries, hostname, part, seniority
+from navarch.ingress.gateway.fields import Problem, check, entries, part, seniority
 from navarch.ingress.ingresses import policies
 from navarch.ingress.ingresses.annotations import PREFIX, read_annotations
 from navarch.ingress.matching import covers
@@ -93,14 +93,26 @@ class Reading:
         for host, path in paths[:MAX_PATHS]:
             try:
                 place, match = self._match(path)
-                self.rules.setdefault(_host(host), {}).setdefault(place, self._rule(place, match, path["backend"]))
+                self.rules.setdefault(host, {}).setdefault(place, self._rule(place, match, path["backend"]))
             except ValueError as error:
                 self.problems.append(Problem("InvalidPath", f"{path.get('path')!r} of {host} is left out: {error}"))
+                if self.closed or (self._access and policies.keeps_out(self._access)):
+                    self._close_below(host, path.get("path", ""))
         if self.values.get("app-root", "/") != "/":
             action = model.Redirect(path=PathRewrite("full", self.values["app-root"]))
             root = Rule(source=self.source, match=Match(path=PathMatch("exact", "/")), action=action)
             for rules in self.rules.values():
                 rules[Place("/", "exact")] = root
+
+    def _close_below(self, host: str, path: str) -> None:
+        """Closes all that begins as a guarded path does which cannot be read, so that no open rule takes its requests."""
+        start = re.split(r"[^\w/-]", path[:100], maxsplit=1, flags=re.ASCII)[0]
+        reason = f"a guarded path that begins with {start} is not valid"
+        rule = Rule(
+            source=self.source, match=Match(path=PathMatch("regex", f"(?i){start}.*")), action=Respond(503, reason)
+        )
+        self.rules.setdefault(host, {}).setdefault(Place(path, "prefix"), rule)
+        self.problems.append(Problem("Closed", f"requests get 503: {reason}"))
 
     def _match(self, path: Obj) -> tuple[Place, PathMatch]:
         if "pathType" not in path:
@@ -198,7 +210,3 @@ def paths_of(ingress: Obj) -> list[tuple[str, Obj]]:
     if default := part(ingress, "spec", "defaultBackend"):
         paths += [(host, {"backend": default}) for host in dict(rules) or [ANY_HOST]]
     return paths
-
-
-def _host(name: str) -> str:
-    return name if name == ANY_HOST else hostname(name, wildcard=True)

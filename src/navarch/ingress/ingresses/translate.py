@@ -13,6 +13,9 @@ from navarch.ingress.ingresses.reading import Reading
 from navarch.ingress.model import ANY_HOST, Listener, RouteTable, Server, Source, VirtualHost
 from navarch.machinery.types import Key, Obj, key_of
 
+MAX_COPIED_RULES = 10_000
+"""Rules without a host are copied to each wildcard. Past this number only the default backend is."""
+
 
 @dataclass(frozen=True, slots=True)
 class Translation:
@@ -62,6 +65,8 @@ def _table(name: str, hosts: dict[str, VirtualHost], *, has_default: bool) -> Ro
     """What a wildcard leaves goes to the rules without a host; what another host leaves, to the default backend."""
     hostless = hosts[ANY_HOST].rules if ANY_HOST in hosts else ()
     default = hostless[-1:] if has_default else ()
+    if len(hostless) * sum(each.startswith("*.") for each in hosts) > MAX_COPIED_RULES:
+        hostless = default
 
     def completed(host: VirtualHost) -> VirtualHost:
         rest = hostless if host.hostname.startswith("*.") else default

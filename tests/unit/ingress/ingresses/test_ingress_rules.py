@@ -84,3 +84,9 @@ def test_a_challenge_is_answered_before_there_is_a_certificate() -> None:
     url = "app.test/.well-known/acme-challenge/token"
     made = translated(secured(ingress(auth_url="http://a"), "missing"), ingress("solver", url, "other", "Exact"))
     assert (answer(made, url), answer(made)) == ("other", 308)
+
+
+def test_a_guarded_path_that_cannot_be_read_does_not_fall_to_an_open_one() -> None:
+    guarded = ingress("a", "app.test/admin(?!/public)", use_regex="true", whitelist_source_range="10.0.0.1")
+    made = translated(guarded, ingress("b"))
+    assert (answer(made, "app.test/admin/x"), answer(made)) == (503, "web")
