@@ -53,7 +53,8 @@ def kubelets(cluster: Cluster) -> list[Place]:
 
 
 def servers(cluster: Cluster) -> list[Place]:
-    components = [(LOOPBACK, port) for port in cluster.config.layout.control_ports.values()]
+    layout = cluster.config.layout
+    components = [(LOOPBACK, layout.controller_manager_port), (LOOPBACK, layout.scheduler_port)]
     return [api(cluster), *components, *kubelets(cluster)]
 
 

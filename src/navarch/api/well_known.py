@@ -43,3 +43,8 @@ JOINING_NODES = "system:bootstrappers:navarch:default-node-token"
 """The group of those who have a token of `navarch token create`."""
 LOCAL_PROVISIONER, VOLUME_NODE = "navarch.io/local", "navarch.io/node"
 """The provisioner of volumes that are folders of a node, and the annotation of such a volume that names the node."""
+
+INGRESS_CLASS, INGRESS_CONTROLLER = "navarch", "navarch.io/ingress"
+"""The name of our IngressClass and GatewayClass, and that of their controller."""
+ENVOY_IMAGE = "navarch.local/envoy:installed"
+"""The image of proxies, which each node makes of the Envoy that its machine has."""

@@ -87,6 +87,11 @@ def machine_options(function: F) -> F:
             help="Whose name servers answer for names outside the cluster. [default: /etc/resolv.conf]",
         ),
         click.option(
+            "--envoy",
+            type=click.Path(exists=True, dir_okay=False, executable=True, resolve_path=True),
+            help="The Envoy that serves Ingresses and Gateways. [default: that of navarch[ingress]]",
+        ),
+        click.option(
             "--node-ip",
             "node_ips",
             type=OwnAddresses(),

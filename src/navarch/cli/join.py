@@ -66,7 +66,7 @@ def command(name: str, state_root: Path, run_root: Path, server: str, retain: bo
     from navarch.cluster.progress import Progress
 
     say = (lambda _: None) if quiet else click.echo
-    layout = {field: value for field in ("resolv_conf", "cgroup_driver") if (value := given.pop(field))}
+    layout = {field: value for field in ("resolv_conf", "cgroup_driver", "envoy") if (value := given.pop(field))}
     place = replace(place_of(name, state_root, run_root), **layout)
     asked = JoinConfiguration(
         server=f"https://{server.removeprefix('https://')}", node_ips=given.pop("node_ips") or (), **given

@@ -19,7 +19,7 @@ from navarch.apiserver.config import ApiServerConfig
 from navarch.apiserver.outbound.reverse_proxy import KubeletAccess
 from navarch.apiserver.server import ApiServer
 from navarch.cluster import hardening, listen_address, pki, state
-from navarch.cluster.addons import objects
+from navarch.cluster.addons import classes, objects
 from navarch.cluster.apiserver_files import AccessFiles, with_front_proxy
 from navarch.cluster.component_server import Serving
 from navarch.cluster.config import LOOPBACK, NODE_PORT_RANGE, ClusterConfig
@@ -88,6 +88,7 @@ class ControlPlaneProcess:
 
     async def _publish(self, server: ApiServer) -> None:
         await objects.publish(server.system, self._config.spec)
+        await classes.give_ingress_class(server.system)
 
     async def _serve(self, api: ApiProcess, plane: ControlPlane) -> None:
         spec, layout, paths = self._config.spec, self._config.layout, self._paths
@@ -103,6 +104,12 @@ class ControlPlaneProcess:
         gc.collect()
         gc.freeze()
         log.info("controllers and scheduler run")
+        async with asyncio.TaskGroup() as tasks:
+            tasks.create_task(classes.give_gateway_class(api.server.system, self._world))
+            tasks.create_task(self._run_ingress(plane))
+            await self._keep_fresh(api)
+
+    async def _keep_fresh(self, api: ApiProcess) -> None:
         node = self._config.nodes[0]
         while True:
             renumbered = renumbering.wait(node, await asyncio.to_thread(node.addresses), self._world)
@@ -141,6 +148,24 @@ class ControlPlaneProcess:
         for loop in manager.loops(provider, config.spec.pod_cidrs, plane.client_for, running.informers, world):
             running.loops[loop.name] = loop
             await loop.start()
+
+    async def _run_ingress(self, plane: ControlPlane) -> None:
+        from navarch.ingress.manager import IngressConfig, Manager
+
+        running, config = plane.controllers, self._config
+        assert running
+        settings = IngressConfig(
+            xds_host=config.api_address,
+            xds_port=config.layout.xds_port,
+            certificate=self._paths.apiserver.cert,
+            key=self._paths.apiserver.key,
+            proxy_address=listen_address.EVERYWHERE[max(config.spec.families)],
+        )
+        client = plane.client_for(objects.INGRESS_USER)
+        try:
+            await Manager(settings, client, running.informers, running.loops, self._world).run()
+        except Exception:  # the API server must stay, or nobody could take away the cause
+            log.exception("Ingresses and Gateways are not served")
 
     async def _refresh(self, api: ApiProcess) -> None:
         kept = state.load(self._config.layout)

@@ -49,7 +49,8 @@ def join(place: MachineLayout, asked: JoinConfiguration, progress: Progress, ret
     if state.joined(place) and not any(path.exists() for path in (IdentityFiles(place).ca, place.logs)):
         lifecycle.down(place, Progress())  # a join was killed before anything ran
     if found := _joined_before(place, asked):
-        found = _readdressed(found, asked)
+        layout = replace(found.layout, envoy=place.envoy or found.layout.envoy)
+        found = _readdressed(replace(found, layout=layout), asked)
         start(found, progress)
         return found
     with progress.step("cluster verified", f"an answer from {asked.server}"):

@@ -39,6 +39,7 @@ class Options:
     hardened: bool | None = None
     resolv_conf: Path | None = None
     cgroup_driver: str | None = None
+    envoy: str | None = None
     ip_family: str | None = None
     nodes: int | None = None
 

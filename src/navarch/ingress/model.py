@@ -10,11 +10,12 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import Literal, NamedTuple, Protocol, TypeAlias
 
+from navarch.api.well_known import INGRESS_CLASS, INGRESS_CONTROLLER
 from navarch.machinery.types import Key
 
-CONTROLLER = "navarch.io/ingress"
+CONTROLLER = INGRESS_CONTROLLER
 """The controller's name, in an IngressClass and in a GatewayClass."""
-CLASS = "navarch"
+CLASS = INGRESS_CLASS
 ANY_HOST = "*"
 """Host names are this, `*.example.com` (one label or more), or exact."""
 

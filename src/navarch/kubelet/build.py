@@ -141,7 +141,9 @@ def _context(basis: _Basis, claims: ClaimManager, attached: CsiVolumes) -> tuple
     sources = Sources(client, world, workers.refresh)
     auths = CredentialProviders(config.credential_providers, world).auths
     records = PullRecords(config.root / "image-pulls.json")
-    images = ImageManager(cri, world, emit, config.loaded_images, records, auths, config.parallel_pulls)
+    images = ImageManager(
+        cri, world, emit, config.loaded_images, records, auths, config.parallel_pulls, config.image_makers
+    )
 
     def allocatable() -> Mapping[str, Any]:
         return allocatable_of(basis.node.get("", config.node_name))

@@ -131,6 +131,9 @@ class KubeletConfig:
     """The image of every pod's sandbox; "": the runtime gets it, and keeps it, by itself."""
     load_sandbox_image: Callable[[], None] = lambda: None
     """Loads that image into the runtime; blocks, and raises RuntimeError or OSError."""
+    image_makers: Mapping[str, Callable[[bool], None]] = field(default_factory=dict)
+    """Images that the node makes itself. Told whether the runtime has it, a maker brings its image up to date; it blocks,
+    and raises RuntimeError or OSError."""
     secure_sandbox: Callable[[Obj, Sequence[str], str], Awaitable[None]] | None = None
     """Given a pod, its addresses and the path of its network namespace, waits until its network policies hold. No
     container starts before. Raises OSError."""

@@ -106,9 +106,11 @@ class ImageManager:
         records: PullRecords,
         auths: Auths = no_auths,
         pulls_at_once: int = PULLS_AT_ONCE,
+        makers: Mapping[str, Callable[[bool], None]] | None = None,
     ) -> None:
         self._cri, self._world, self._emit, self._loaded, self.records = cri, world, emit, loaded, records
         self._auths = auths
+        self._makers = makers or {}
         self._backoff = Backoff()
         self._raised: dict[str, float] = {}
         self._errors: dict[str, str] = {}
@@ -128,6 +130,9 @@ class ImageManager:
             message = f'Failed to apply default image tag "{image}": couldn\'t parse image name "{image}"'
             self._emit(regarding, "Warning", "InspectFailed", message)
             raise ImageError("InvalidImageName", message, 300.0) from None
+        if whole in self._makers:
+            pulling()
+            return await self._make(whole, regarding)
         policy = container.get("imagePullPolicy", "IfNotPresent")
         present = await self._present(whole, image, regarding)
         by_hand = whole in self._loaded()
@@ -155,6 +160,19 @@ class ImageManager:
         for table in (self._errors, self._raised):
             for key in [k for k in table if k.startswith(f"{pod_uid}_")]:
                 del table[key]
+
+    async def _make(self, image: str, regarding: Obj) -> str:
+        async def make() -> None:
+            async with self._loading:
+                await asyncio.to_thread(self._makers[image], bool(await self._present(image, image, regarding)))
+
+        try:
+            await asyncio.shield(make())  # a thread cannot be cancelled, so it keeps the lock
+        except (RuntimeError, OSError) as error:
+            message = f'Container image "{image}" cannot be made: {error}'
+            self._emit(regarding, "Warning", "ErrImageNeverPull", message)
+            raise ImageError("ErrImageNeverPull", message, 10.0) from None
+        return await self._present(image, image, regarding) or image
 
     async def _present(self, whole: str, image: str, regarding: Obj) -> str:
         try:

@@ -9,6 +9,7 @@ from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import replace
 
+from navarch.api.well_known import ENVOY_IMAGE
 from navarch.client.http import HttpClient
 from navarch.client.informer import InformerFactory
 from navarch.client.resources import NODES
@@ -76,6 +77,7 @@ def kubelet_config(node: NodeConfig, node_ips: tuple[str, ...]) -> KubeletConfig
         loaded_images=LoadedImages(layout),
         sandbox_image=runtime.PAUSE_IMAGE,
         load_sandbox_image=lambda: preload.load_pause(layout),
+        image_makers={ENVOY_IMAGE: lambda present: preload.load_envoy(layout, present)},
         eviction_hard=EVICTION_HARD,
     )
     if layout.kubelet_configuration.exists():

@@ -22,6 +22,7 @@ from typing import Any
 import orjson
 
 from navarch.host.files import write_atomically
+from navarch.images import envoy
 from navarch.images.recipes import build, fingerprint
 from navarch.node.layout import MachineLayout
 from navarch.node.runtime import PAUSE_IMAGE, ctr
@@ -131,6 +132,21 @@ def load_pause(layout: MachineLayout) -> None:
     present = ctr(layout, "images", "list", "--quiet", f"name=={PAUSE_IMAGE}")
     if PAUSE_IMAGE not in present.split():
         load(layout, archive(layout, "pause", PAUSE_IMAGE))
+
+
+def load_envoy(layout: MachineLayout, present: bool) -> None:
+    """Makes the image of proxies, unless the one that is `present` has this Envoy. Raises RuntimeError and OSError."""
+    program, record = envoy.find(layout.envoy), layout.state / "envoy-image"
+    stamp = f"{program} {program.stat().st_size} {program.stat().st_mtime_ns}"
+    if present and record.exists() and record.read_text() == stamp:
+        return
+    path = record.with_suffix(".tar")
+    try:
+        envoy.build(program, path)
+        _imported(layout, path)
+    finally:
+        path.unlink(missing_ok=True)
+    write_atomically(record, stamp)
 
 
 def loaded(layout: MachineLayout) -> list[str]:

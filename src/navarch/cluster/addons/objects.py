@@ -33,6 +33,8 @@ RBAC = "rbac.authorization.k8s.io"
 NODE_NETWORK, LOCAL_VOLUMES, NODE_CONFIG = "navarch:node-network", "navarch:local-volumes", "navarch:node-config"
 ADDON_MANAGER = "system:addon-manager"
 """The user that the controllers of add-ons act as."""
+INGRESS, INGRESS_USER = "navarch:ingress", "system:ingress-controller"
+GATEWAY_API = "gateway.networking.k8s.io"
 REQUESTS = "system:certificates.k8s.io:certificatesigningrequests"
 
 
@@ -53,6 +55,16 @@ RULES = {
         _rule("", "persistentvolumeclaims/status", "patch"),
         _rule("storage.k8s.io", "storageclasses", "list watch"),
     ],
+    INGRESS: [  # it reads from the caches that all controllers share
+        _rule("", "serviceaccounts services", "create update delete"),
+        _rule("", "events", "create patch"),
+        _rule("apps", "daemonsets", "create update delete"),
+        _rule("authentication.k8s.io", "tokenreviews", "create"),
+        _rule("networking.k8s.io", "ingresses/status", "update patch"),
+        _rule(GATEWAY_API, "gatewayclasses gatewayclasses/status gateways/status listenersets/status", "update"),
+        _rule(GATEWAY_API, "httproutes/status grpcroutes/status backendtlspolicies/status", "update"),
+        _rule(GATEWAY_API, "tlsroutes/status tcproutes/status udproutes/status", "update"),
+    ],
     "navarch:addon-manager": [
         _rule("", "services endpoints", "create patch"),
         _rule("apiextensions.k8s.io", "customresourcedefinitions", "create patch"),
@@ -70,6 +82,7 @@ BINDINGS = {
     "navarch:node-autoapprove-certificate-rotation": (f"{REQUESTS}:selfnodeclient", "Group", NODES),
     NODE_NETWORK: (NODE_NETWORK, "Group", NODES),
     LOCAL_VOLUMES: (LOCAL_VOLUMES, "Group", NODES),
+    INGRESS: (INGRESS, "User", INGRESS_USER),
     "navarch:addon-manager": ("navarch:addon-manager", "User", ADDON_MANAGER),
 }
 """Name -> the cluster role, and who has it. The first five are as kubeadm makes them."""

@@ -1,0 +1,119 @@
+"""Gateways and Ingresses on three nodes, with real proxies."""
+
+from __future__ import annotations
+
+import json
+import os
+import signal
+import threading
+from collections import Counter
+from collections.abc import Callable, Generator
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing, contextmanager
+from http.client import HTTPConnection
+
+import pytest
+from tests.support.harness import ROOT, Cluster, wait_for
+
+PROXY = "gateway.networking.k8s.io/gateway-name=shop"
+
+
+def ask(address: str, **headers: str) -> str:
+    with closing(HTTPConnection(address, 80, timeout=30)) as connection:
+        connection.request("GET", "/", headers=headers)
+        response = connection.getresponse()
+        assert response.status == 200
+        return response.read().decode().strip()
+
+
+@contextmanager
+def never_failing(request: Callable[[], object]) -> Generator[None]:
+    done = threading.Event()
+
+    def repeat() -> None:
+        while not done.wait(0.02):
+            request()
+
+    with ThreadPoolExecutor(1) as threads:
+        requests = threads.submit(repeat)
+        try:
+            yield
+        finally:
+            done.set()
+        requests.result()
+
+
+def addresses(cluster: Cluster) -> list[str]:
+    return [each["value"] for each in cluster.get("gateway", "shop")["status"]["addresses"]]
+
+
+def wait_for_proxies(cluster: Cluster, version: str, /, **headers: str) -> None:
+    """Waits until the proxy of each node, and each address, answers with that version."""
+    pods = [pod["status"]["podIP"] for pod in cluster.get("pods", "-l", PROXY)["items"]]
+    assert len(pods) == 3
+    places = [*pods, *addresses(cluster)]
+    wait_for(f"all answer {version}", lambda: all(ask(each, **headers) == version for each in places))
+
+
+def route(cluster: Cluster, host: str, version: str) -> None:
+    rules = [{"backendRefs": [{"name": f"shop-{version}", "port": 80}]}]
+    spec = {"parentRefs": [{"name": "shop"}], "hostnames": [host], "rules": rules}
+    made = {"apiVersion": "gateway.networking.k8s.io/v1", "kind": "HTTPRoute", "metadata": {"name": host}, "spec": spec}
+    cluster.apply(made)
+
+
+@pytest.fixture(scope="module")
+def shop(three_nodes: Cluster) -> Cluster:
+    """The cluster with examples/ab-testing."""
+    three_nodes.kubectl("apply", "-f", str(ROOT / "examples" / "ab-testing"))
+    three_nodes.kubectl("wait", "--for=condition=Programmed", "gateway/shop", "--timeout=100s")
+    three_nodes.kubectl("rollout", "status", "daemonset/shop-gateway", "--timeout=100s")
+    wait_for_proxies(three_nodes, "a")
+    wait_for_proxies(three_nodes, "b", version="b")
+    return three_nodes
+
+
+def test_the_example_splits_by_weight_and_by_header_in_both_families(shop: Cluster) -> None:
+    assert {":" in address for address in addresses(shop)} == {False, True}
+    for address in addresses(shop):
+        answers = Counter(ask(address) for _ in range(250))
+        assert 0 < answers["b"] < 70
+        assert {ask(address, version="b") for _ in range(10)} == {"b"}
+    wait_for("the access log", lambda: "shop-b" in shop.kubectl("logs", "-l", PROXY).stdout)
+
+
+def test_no_request_fails_while_endpoints_and_routes_change_and_the_control_plane_dies(shop: Cluster) -> None:
+    address = addresses(shop)[0]
+    with never_failing(lambda: ask(address, host="moving.test")):
+        shop.kubectl("rollout", "restart", "deployment/shop-a")
+        shop.kubectl("rollout", "status", "deployment/shop-a", "--timeout=100s")
+        wait_for("the old pod is gone", lambda: len(shop.get("pods", "-l", "version=a")["items"]) == 1)
+        killed = shop.process("control-plane")
+        os.kill(killed, signal.SIGKILL)
+        wait_for("it is back", lambda: shop.process("control-plane") != killed and shop.get("httproutes"))
+        route(shop, "moving.test", "a")
+        wait_for_proxies(shop, "a", host="moving.test", version="b")
+
+
+def test_what_is_changed_by_hand_is_put_right(shop: Cluster) -> None:
+    patch = {"metadata": {"labels": {"team": "x"}}, "spec": {"ports": [{"name": "more", "port": 8081}]}}
+    shop.kubectl("patch", "service/shop-gateway", "-p", json.dumps(patch))
+    wait_for("one port", lambda: len(shop.get("service/shop-gateway")["spec"]["ports"]) == 1)
+    assert shop.get("service/shop-gateway")["metadata"]["labels"]["team"] == "x"
+
+
+@pytest.mark.parametrize(
+    ("obstacle", "said"),
+    [("serviceaccount web-gateway", "is somebody else's"), ("quota none --hard=pods=0", "quota: none")],
+)
+def test_a_gateway_says_why_it_has_no_proxy(three_nodes: Cluster, obstacle: str, said: str) -> None:
+    """Pod Security is asked before the quota, so that it has let the pod pass."""
+    cluster, namespace = three_nodes, obstacle.split(maxsplit=1)[0]
+    cluster.kubectl("create", "namespace", namespace)
+    cluster.kubectl("label", "namespace", namespace, "pod-security.kubernetes.io/enforce=restricted")
+    cluster.kubectl("create", *obstacle.split(), "-n", namespace)
+    wait_for("quotas count", lambda: all(q["status"]["used"] for q in cluster.get("quota", "-n", namespace)["items"]))
+    spec = {"gatewayClassName": "navarch", "listeners": [{"name": "http", "protocol": "HTTP", "port": 8000}]}
+    metadata = {"name": "web", "namespace": namespace}
+    cluster.apply({"apiVersion": "gateway.networking.k8s.io/v1", "kind": "Gateway", "metadata": metadata, "spec": spec})
+    wait_for(said, lambda: said in json.dumps(cluster.get("gateway/web", "-n", namespace)["status"]))
