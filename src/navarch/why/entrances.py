@@ -9,6 +9,7 @@ from typing import NamedTuple
 
 from navarch.client.interface import Resource
 from navarch.client.resources import CONFIG_MAPS, GATEWAYS, INGRESS_CLASSES, INGRESSES, SECRETS
+from navarch.ingress.deployer import RESERVED_PORTS
 from navarch.ingress.gateway.attachment import class_of, verdicts
 from navarch.ingress.gateway.classes import class_name, is_ours
 from navarch.ingress.gateway.fields import Problem, entries
@@ -89,7 +90,7 @@ def _left_out(source: Source, why: str, remedy: str = "") -> Finding:
 def gateways(caches: FactCaches, host: str, port: int) -> Iterator[Entrance | Finding]:
     """Yields the Gateways of ours, and what is wrong with listeners for this host and port."""
     for gateway in caches[GATEWAYS].list():
-        gateway_class, translation = class_of(Reader(caches), gateway), translate(gateway, caches)
+        gateway_class, translation = class_of(Reader(caches), gateway), translate(gateway, caches, RESERVED_PORTS)
         if is_ours(gateway_class):
             yield Entrance(gateway, translation.listeners)
         for section in translation.sections:
