@@ -5,6 +5,8 @@ from __future__ import annotations
 import json
 import os
 import signal
+import socket
+import ssl
 import threading
 from collections import Counter
 from collections.abc import Callable, Generator
@@ -117,3 +119,28 @@ def test_a_gateway_says_why_it_has_no_proxy(three_nodes: Cluster, obstacle: str,
     metadata = {"name": "web", "namespace": namespace}
     cluster.apply({"apiVersion": "gateway.networking.k8s.io/v1", "kind": "Gateway", "metadata": metadata, "spec": spec})
     wait_for(said, lambda: said in json.dumps(cluster.get("gateway/web", "-n", namespace)["status"]))
+
+
+def test_an_ingress_fans_out_and_gets_a_new_certificate_without_a_failed_request(shop: Cluster) -> None:
+    rules = "--rule=a.test/*=shop-a:80,tls=issued", "--rule=b.test/*=shop-b:80"
+    shop.kubectl("create", "ingress", "shop", *rules, "--annotation=navarch.io/issue-certificate=true")
+    address = wait_for("an address", lambda: shop.get("ingress/shop")["status"]["loadBalancer"]["ingress"][0]["ip"])
+    wait_for("its proxy", lambda: shop.get("daemonset/navarch-ingress", "-nkube-system")["status"]["numberReady"] == 3)
+    wait_for("an answer", lambda: ask(address, host="b.test") == "b")
+    authority = wait_for("an authority", lambda: shop.get("configmap/navarch-ingress-ca", "-nkube-public")["data"])
+    context = ssl.create_default_context(cadata=authority["ca.crt"])
+
+    def certificate() -> bytes | None:
+        with context.wrap_socket(socket.create_connection((address, 443), 30), server_hostname="a.test") as tls:
+            shown = tls.getpeercert(binary_form=True)
+            tls.sendall(b"GET / HTTP/1.1\r\nHost: a.test\r\n\r\n")
+            assert tls.recv(4096).startswith(b"HTTP/1.1 200")
+            return shown
+
+    wait_for("all proxies have it", lambda: all(certificate() for _ in range(30)))
+    first = certificate()
+    with never_failing(certificate):
+        shop.kubectl("patch", "secret/issued", "-p", '{"data": {"ca.crt": null}}')  # so it is issued anew
+        wait_for("another certificate", lambda: certificate() != first)
+    shop.kubectl("delete", "ingress/shop")
+    wait_for("no proxy", lambda: not shop.get("daemonsets,services", "-nkube-system", "-lnavarch.io/proxy")["items"])

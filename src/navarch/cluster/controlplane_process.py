@@ -150,6 +150,7 @@ class ControlPlaneProcess:
             await loop.start()
 
     async def _run_ingress(self, plane: ControlPlane) -> None:
+        from navarch.cluster.certificates import Authority
         from navarch.ingress.manager import IngressConfig, Manager
 
         running, config = plane.controllers, self._config
@@ -160,6 +161,7 @@ class ControlPlaneProcess:
             certificate=self._paths.apiserver.cert,
             key=self._paths.apiserver.key,
             proxy_address=listen_address.EVERYWHERE[max(config.spec.families)],
+            authorities=Authority,
         )
         client = plane.client_for(objects.INGRESS_USER)
         try:

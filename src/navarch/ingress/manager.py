@@ -23,6 +23,7 @@ from navarch.machinery.clock import World
 from navarch.machinery.trees import get
 
 if TYPE_CHECKING:
+    from navarch.ingress.issuer import Authorities
     from navarch.ingress.xds.server import XdsServer
 
 log = logging.getLogger(__name__)
@@ -37,6 +38,7 @@ class IngressConfig:
     key: Path
     proxy_address: str
     """What proxies listen at."""
+    authorities: Authorities
 
 
 def has_work(caches: Caches) -> bool:
@@ -102,10 +104,13 @@ class Manager:
         from navarch.ingress.deployer import Deployer
         from navarch.ingress.envoy.bootstrap import Bootstrap
         from navarch.ingress.gateway import controller as gateways
+        from navarch.ingress.ingresses import controller as ingresses
+        from navarch.ingress.issuer import Issuer
 
         config = self._config
         deployer = Deployer(Bootstrap(xds_host=config.xds_host, xds_port=config.xds_port, address=config.proxy_address))
-        return gateways.controllers(server, deployer)
+        issuer = Issuer(config.authorities)
+        return [*ingresses.controllers(server, deployer), *gateways.controllers(server, deployer), issuer]
 
     async def _listen(self, server: XdsServer) -> None:
         while True:
