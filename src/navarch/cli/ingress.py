@@ -32,9 +32,9 @@ def command() -> None:
 )
 @click.option("-n", "--namespace", default="default", show_default=True, help="For objects that name none.")
 def convert_files(files: tuple[BinaryIO, ...], namespace: str) -> None:
-    """Print Ingresses as Gateways and HTTPRoutes, and on standard error what is lost.
+    """Print Ingresses as Gateways and HTTPRoutes.
 
-    It needs no cluster. Where an Ingress has a port's name, give its Service too.
+    What is lost goes to standard error. It needs no cluster. Where an Ingress has a port's name, give its Service too.
     """
     from navarch.ingress.convert import convert
 
