@@ -28,6 +28,7 @@ from navarch.client.resources import GATEWAYS
 from navarch.controlloop.loop import ControllerLoop
 from navarch.host.gc_tuning import collect_rarely
 from navarch.ingress.envoy.endpoints import assignment
+from navarch.ingress.envoy.logs import request_log
 from navarch.ingress.envoy.messages import extension, socket_address
 from navarch.ingress.gateway.controller import controllers
 from navarch.ingress.gateway.references import RESOURCES
@@ -134,13 +135,14 @@ def resident_mb(pid: int) -> float:
 
 
 @contextmanager
-def bare_envoy(ports: list[int], backend: int = 0) -> Iterator[int]:
+def bare_envoy(ports: list[int], backend: int = 0, *, logs: bool = False) -> Iterator[int]:
     """Runs an Envoy with one route, to `backend` or to an answer of its own. Yields its pid."""
     action = {"route": {"cluster": "one"}} if backend else {"direct_response": {"status": 200}}
     manager = extension(
         "http",
         "filters.network.http_connection_manager.v3.HttpConnectionManager",
         stat_prefix="bare",
+        access_log=request_log() if logs else [],
         route_config={
             "virtual_hosts": [{"name": "all", "domains": ["*"], "routes": [{"match": {"prefix": "/"}} | action]}]
         },
@@ -154,7 +156,8 @@ def bare_envoy(ports: list[int], backend: int = 0) -> Iterator[int]:
     }
     options = "--disable-hot-restart", "--concurrency", "1", "-l", "error"
     with subprocess.Popen(
-        [get_envoy_path(), *options, "--config-yaml", json.dumps({"static_resources": resources})]
+        [get_envoy_path(), *options, "--config-yaml", json.dumps({"static_resources": resources})],
+        stdout=subprocess.DEVNULL,
     ) as process:
         try:
             yield process.pid
@@ -175,10 +178,11 @@ async def throughput(bench: Bench) -> None:
             assert await bench.answers(url)
 
     await bench.set_routes(10)
-    bare_port = free_port()
-    with bare_envoy([bare_port], bench.backends[0]) as bare:
-        await until("the bare proxy answers", lambda: bench.answers(f"http://{HOST}:{bare_port}"))
-        for name, pid, port in [("bare", bare, bare_port), ("ours", bench.envoy.process.pid, bench.port)] * 2:
+    bare_port, logging_port, backend = free_port(), free_port(), bench.backends[0]
+    with bare_envoy([bare_port], backend) as bare, bare_envoy([logging_port], backend, logs=True) as logging:
+        ours = "ours", bench.envoy.process.pid, bench.port
+        for name, pid, port in [("bare", bare, bare_port), ("bare with log", logging, logging_port), ours] * 2:
+            await until("the proxy answers", lambda port=port: bench.answers(f"http://{HOST}:{port}"))
             before = cpu_seconds(pid)
             await asyncio.gather(*(client(f"http://{HOST}:{port}") for _ in range(32)))
             bench.report.add(f"{name}: requests/CPU second", 32 * 500 / (cpu_seconds(pid) - before))
