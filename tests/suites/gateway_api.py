@@ -81,6 +81,8 @@ def main() -> None:
         cluster = new_cluster("gateways", Path(directory), archives)
         try:
             cluster.up()
+            if (folder / "crds").exists():
+                cluster.kubectl("apply", "--server-side", "-f", str(folder / "crds"))
             load_images(cluster, folder)
             text, code = run_tests(cluster, folder, sys.argv[2:])
         finally:

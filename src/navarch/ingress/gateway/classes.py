@@ -5,17 +5,19 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import NamedTuple
 
-from navarch.api.objects import is_deleting
-from navarch.client.resources import GATEWAY_CLASSES, GATEWAYS
+from navarch.api.objects import annotations_of, is_deleting
+from navarch.client.resources import CUSTOM_RESOURCE_DEFINITIONS, GATEWAY_CLASSES, GATEWAYS, HTTP_ROUTES
 from navarch.controlloop.plan import Caches, Plan, Update, Watch
 from navarch.ingress.gateway.conditions import stamped, unless
-from navarch.ingress.gateway.features import FEATURES
+from navarch.ingress.gateway.features import EXPERIMENTAL_FEATURES, FEATURES
 from navarch.ingress.gateway.fields import Problem, part
 from navarch.ingress.model import CONTROLLER
 from navarch.machinery.types import Key, Obj, key_of
 
 FINALIZER = "gateway-exists-finalizer.gateway.networking.k8s.io"
 NO_PARAMETERS = Problem("InvalidParameters", "a parametersRef is not supported")
+_ROUTE_DEFINITION = Key("", f"{HTTP_ROUTES.plural}.{HTTP_ROUTES.group}")
+_CHANNEL = f"{HTTP_ROUTES.group}/channel"
 _BY_CLASS = "gateway-class"
 
 
@@ -30,6 +32,7 @@ def class_name(gateway: Obj) -> str:
 class Observed(NamedTuple):
     gateway_class: Obj
     used: bool
+    experimental: bool
 
 
 class ClassController:
@@ -39,25 +42,29 @@ class ClassController:
         self.watches: Sequence[Watch] = (
             Watch(GATEWAY_CLASSES, _own_key, optional=True),
             Watch(GATEWAYS, _class_keys, {_BY_CLASS: lambda gateway: [class_name(gateway)]}, optional=True),
+            Watch(CUSTOM_RESOURCE_DEFINITIONS, _all_keys),
         )
 
     def observe(self, key: Key, caches: Caches) -> Observed | None:
         found = caches[GATEWAY_CLASSES].get(*key)
         if found is None or not is_ours(found):
             return None
-        return Observed(found, bool(caches[GATEWAYS].by_index(_BY_CLASS, key.name)))
+        definition = caches[CUSTOM_RESOURCE_DEFINITIONS].get(*_ROUTE_DEFINITION)
+        experimental = definition is not None and annotations_of(definition).get(_CHANNEL) == "experimental"
+        return Observed(found, bool(caches[GATEWAYS].by_index(_BY_CLASS, key.name)), experimental)
 
     def reconcile(self, observed: Observed, now: float) -> Plan:
-        obj, used = observed
+        obj, used, experimental = observed
         finalizers = obj["metadata"].get("finalizers", [])
         if used and FINALIZER not in finalizers and not is_deleting(obj):
             return _set_finalizers(obj, [*finalizers, FINALIZER])
         if not used and FINALIZER in finalizers:
             return _set_finalizers(obj, [each for each in finalizers if each != FINALIZER])
         accepted = unless("Accepted", NO_PARAMETERS if part(obj, "spec", "parametersRef") else None)
+        features = FEATURES + EXPERIMENTAL_FEATURES if experimental else FEATURES
         status = {
             "conditions": stamped([accepted], part(obj, "status"), obj, now),
-            "supportedFeatures": [{"name": name} for name in FEATURES],
+            "supportedFeatures": [{"name": name} for name in sorted(features)],
         }
         return Plan(
             [] if obj.get("status") == status else [Update(GATEWAY_CLASSES, obj | {"status": status}, "status")]
@@ -70,6 +77,10 @@ def _set_finalizers(obj: Obj, finalizers: list[str]) -> Plan:
 
 def _own_key(old: Obj | None, new: Obj | None, caches: Caches) -> list[Key]:
     return [key_of(new)] if new else []
+
+
+def _all_keys(old: Obj | None, new: Obj | None, caches: Caches) -> list[Key]:
+    return [key_of(each) for each in caches[GATEWAY_CLASSES].list()] if new and key_of(new) == _ROUTE_DEFINITION else []
 
 
 def _class_keys(old: Obj | None, new: Obj | None, caches: Caches) -> set[Key]:

@@ -1,4 +1,4 @@
-"""The features that a GatewayClass of ours lists. Retries are not among them: the standard kinds have no such field."""
+"""The features that a GatewayClass of ours lists."""
 
 FEATURES = (
     "BackendTLSPolicy",
@@ -47,3 +47,5 @@ FEATURES = (
     "TLSRouteModeTerminate",
     "UDPRoute",
 )
+EXPERIMENTAL_FEATURES = ("HTTPRouteRetry",)
+"""Listed where HTTPRoute has the definition of the experimental channel: the standard one lacks the field."""
