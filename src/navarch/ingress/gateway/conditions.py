@@ -11,7 +11,9 @@ from navarch.machinery.clock import rfc3339
 from navarch.machinery.types import Obj
 
 CHECKED = f"checked by {CONTROLLER}"
+TRUNCATED = "navarch.io/Truncated"
 _OURS = (
+    TRUNCATED,
     "Accepted",
     "Programmed",
     "ResolvedRefs",

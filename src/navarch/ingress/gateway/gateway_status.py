@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import NamedTuple
 
-from navarch.ingress.gateway.conditions import CHECKED, condition, stamped, unless
+from navarch.ingress.gateway.conditions import CHECKED, TRUNCATED, condition, stamped, unless
 from navarch.ingress.gateway.fields import Problem, entries, part
 from navarch.ingress.gateway.listeners import Section
 from navarch.ingress.gateway.references import GROUP, ref_of
-from navarch.ingress.gateway.servers import widening
+from navarch.ingress.gateway.servers import crowded_hosts, share, widening
 from navarch.ingress.gateway.translate import Translation
 from navarch.ingress.model import Source
 from navarch.machinery.names import parse_ip
@@ -122,6 +122,13 @@ class _Report:
         if section.source in self._overlapping:
             message = "the host name overlaps with that of another listener on this port"
             conditions.append(condition("OverlappingTLSConfig", "True", "OverlappingHostnames", message))
+        routes = self._translation.placement.by_host.get(section.source, {})
+        if crowded := crowded_hosts(routes):
+            message = (
+                f"{len(crowded)} hosts, such as {crowded[0]}, get only the oldest {share(len(routes))} rules of routes"
+                " with a wildcard or no host name; give those routes exact names, or a listener of their own"
+            )
+            conditions.append(condition(TRUNCATED, "True", "TooManyWildcardRules", message))
         return {
             "name": section.source.section,
             "supportedKinds": [{"group": GROUP, "kind": kind} for kind in section.kinds],

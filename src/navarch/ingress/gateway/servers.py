@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from functools import lru_cache
+from itertools import accumulate
 from operator import attrgetter
 
 from navarch.ingress.gateway.listeners import Section
@@ -17,6 +18,11 @@ from navarch.ingress.model import ANY_HOST, Listener, Respond, RouteTable, Rule,
 Hosts = dict[Source, dict[str, VirtualHost]]
 """By listener and name, with those that a more specific listener hides."""
 
+MAX_COPIES = 32_768
+"""Rules of wider host names are copied into each host. The hosts of a listener share so many copies."""
+MIN_SHARE = 128
+"""As many rules as one route can have."""
+
 _MISDIRECTED = Respond(421, "the host belongs to another listener than the connection's server name does")
 
 
@@ -26,6 +32,20 @@ def widening(name: str) -> tuple[str, ...]:
     labels = name.split(".")
     wildcards = (".".join(("*", *labels[start:])) for start in range(1, len(labels) + 1))
     return tuple(dict.fromkeys((name, *wildcards)))
+
+
+def share(hosts: int) -> int:
+    """Returns how many rules a host takes from wider names. It changes only when the hosts double."""
+    return max(MAX_COPIES >> hosts.bit_length(), MIN_SHARE)
+
+
+def crowded_hosts(routes: Mapping[str, list[Route]]) -> list[str]:
+    """Returns the hosts of a listener that are covered by more rules than they take."""
+    sizes = {name: sum(len(each.rules) for each in routes[name]) for name in routes if name.startswith("*")}
+    most = share(len(routes))
+    if sum(sizes.values()) <= most:
+        return []
+    return sorted(name for name in routes if sum(sizes.get(each, 0) for each in widening(name)[1:]) > most)
 
 
 class Assembly:
@@ -76,11 +96,18 @@ class Assembly:
         routes = self._placement.by_host.get(section.source, {})
         hosts = self.hosts[section.source] = dict(self._last.get(section.source, {}))
         stale = self._placement.touched.get(section.source, set()) if hosts else set(routes)
+        most = share(len(routes))
+        if most != share(len(hosts)):
+            stale = stale | {name for name in routes if name.startswith("*")}
         if any(name.startswith("*") for name in stale):
             stale = stale | {name for name in routes if not stale.isdisjoint(widening(name))}
+        inherited: dict[tuple[str, ...], list[list[Route]]] = {}
         for name in sorted(stale):
             if name in routes:
-                hosts[name] = VirtualHost(name, _in_order([routes[each] for each in widening(name) if each in routes]))
+                wider = tuple(each for each in widening(name)[1:] if each in routes)
+                if wider not in inherited:
+                    inherited[wider] = _oldest([routes[each] for each in wider], most)
+                hosts[name] = VirtualHost(name, _in_order([routes[name], *inherited[wider]]))
             else:
                 hosts.pop(name, None)
         return [hosts.get(name) or _empty_host(name) for name in _names(section, hosts, served)]
@@ -92,6 +119,14 @@ def _names(section: Section, routed: Mapping[str, object], served: Mapping[str, 
     if len(served) == 1:
         return names
     return [name for name in names if next(filter(served.get, widening(name))) == section.hostname]
+
+
+def _oldest(tiers: list[list[Route]], most: int) -> list[list[Route]]:
+    """Leaves out the youngest routes, until the others have `most` rules or fewer."""
+    by_age = sorted({each for tier in tiers for each in tier}, key=attrgetter("seniority", "ref"))
+    totals = accumulate(len(each.rules) for each in by_age)
+    kept = {each for each, total in zip(by_age, totals, strict=True) if total <= most}
+    return [[each for each in tier if each in kept] for tier in tiers]
 
 
 def _in_order(tiers: list[list[Route]]) -> tuple[Rule, ...]:

@@ -142,3 +142,14 @@ def test_the_policy_for_a_port_wins_over_those_for_the_service() -> None:
         "TargetNotFound",
     ]
     assert rule_for(translated(route(), *policies)).action.backends[0].upstream.tls.server_name == "c"
+
+
+def test_many_hosts_take_only_the_oldest_of_many_wildcard_rules_and_the_listener_says_so() -> None:
+    wide = [route({"matches": [{"path": {"value": f"/{name}"}}] * 64}, name=name) for name in "abc"]
+    hosts = [route({"matches": [{"method": "PUT"}]}, name=f"h{i}", hostnames=[f"h{i}.test"]) for i in range(127)]
+    for count, answers, said in (126, [200, 200, 200], ""), (127, [200, 200, 404], "TooManyWildcardRules"):
+        translation = translated(*wide, *hosts[:count])
+        (status,) = statuses(gateway(), [], translation, Reach([], None), 0)
+        assert complaints(status["listeners"][0]["conditions"]) == said
+        assert [code(rule_for(translation, "h0.test", path=f"/{name}")) for name in "abc"] == answers
+        assert code(rule_for(translation, "other.test", path="/c")) == 200
