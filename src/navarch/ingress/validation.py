@@ -11,9 +11,11 @@ from navarch.machinery.patterns import compiled
 
 MAX_PROGRAM_SIZE = 1000
 """RE2's measure of what an expression costs. Envoy's own limit must be well above it, since rewrites add to it."""
+MAX_REPEATS = 2 * MAX_PROGRAM_SIZE
 MAX_LENGTH = 4096
 MAX_BCRYPT_COST = 10
 
+_PROGRAM_BYTES = 64 * 1024
 _TOKEN = re.compile(r"[A-Za-z0-9!#$%&'*+.^_`|~-]{1,256}")
 _CONTROL = re.compile(r"[\x00-\x08\x0a-\x1f\x7f\ud800-\udfff]")
 _PROXY_HEADERS = ("host", "content-length", "transfer-encoding")
@@ -37,10 +39,37 @@ def regex_problem(pattern: str) -> str:
         return "a regular expression must not be empty"
     if problem := text_problem(pattern):
         return f"a regular expression {problem}"
-    if problem := compiled(pattern).why or compiled(anchored(pattern)).why:
+    if (
+        problem := _cost_problem(pattern)
+        or _bytes_problem(pattern)
+        or compiled(pattern).why
+        or compiled(anchored(pattern)).why
+    ):
         return problem
     if (size := compiled(pattern).expression.programsize) > MAX_PROGRAM_SIZE:
         return f"the regular expression is too complex: its program size is {size}, and the limit {MAX_PROGRAM_SIZE}"
+    return ""
+
+
+def _cost_problem(pattern: str) -> str:
+    """Finds what RE2 would work on for long, before it could tell the size."""
+    if {"p", "P"} & set(re.findall(r"\\(.)", pattern)):
+        return "a regular expression is matched against bytes, and must not have Unicode classes"
+    if sum(map(int, re.findall(r"\{(?:\d+,)?(\d{1,4}),?\}", pattern))) > MAX_REPEATS:
+        return f"the regular expression is too complex: it has more than {MAX_REPEATS} repeats"
+    return ""
+
+
+def _bytes_problem(pattern: str) -> str:
+    """Compiles an expression as Envoy does, as Latin-1. With little memory, a large one is given up early."""
+    import re2
+
+    options = re2.Options()
+    options.log_errors, options.encoding, options.max_mem = False, re2.Options.Encoding.LATIN1, _PROGRAM_BYTES
+    try:
+        re2.compile(pattern.encode(), options)
+    except re2.error as error:
+        return f"error parsing regexp: {error.args[0].decode(errors='replace')}"
     return ""
 
 

@@ -102,7 +102,7 @@ def test_an_external_name_does_not_lead_into_the_proxy(site: Site, blue: Echo, n
 
 
 def test_envoy_takes_whatever_passes_validation(site: Site) -> None:
-    pieces = [*"/a%\\()[]{}*+?.|^$#:; \t\n\0é\"'", r"\Q", r"\9", "{500}", "(?i)", "a" * 900]
+    pieces = [*"/a%\\()[]{}*+?.|^$#:; \t\n\0é\"'", r"\Q", r"\9", "{500}", "(?i)", "a" * 900, r"\x{100}", "(?P<é>a)"]
     chance = random.Random(0)
     rules = []
     for text in ("".join(chance.choices(pieces, k=chance.randrange(5))) for _ in range(400)):

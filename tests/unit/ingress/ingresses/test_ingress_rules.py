@@ -74,7 +74,7 @@ def test_injected_text_is_refused(name: str) -> None:
     assert "evil" not in repr(made.listeners)
 
 
-@pytest.mark.parametrize("path", ["a\nalias /;", "a)|(", "(?!a)", r"\Q", "(a{99}){99}"])
+@pytest.mark.parametrize("path", ["a\nalias /;", "a)|(", "(?!a)", r"\Q", "(a{99}){99}", r"\x{100}", r"[\pL\PL]"])
 def test_a_hostile_path_is_left_out(path: str) -> None:
     made = translated(ingress("a", f"app.test/{path}", "other", use_regex="true"), ingress("b"))
     assert (answer(made), told(made)) == ("web", ["a InvalidPath"])
