@@ -8,12 +8,20 @@ from functools import lru_cache
 from cryptography import x509
 from cryptography.exceptions import UnsupportedAlgorithm
 from cryptography.hazmat.primitives.asymmetric import ec, rsa
-from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat, load_pem_private_key
+from cryptography.hazmat.primitives.serialization import (
+    Encoding,
+    NoEncryption,
+    PrivateFormat,
+    PublicFormat,
+    load_pem_private_key,
+)
 
 from navarch.ingress.model import Certificate
 from navarch.machinery.key_pairs import key_pair_problem
 from navarch.machinery.types import Obj, key_of
 
+MAX_ENCODED_BYTES = 128 * 1024
+"""Of a chain and its key, in base64. Envoy keeps a copy for each host."""
 _CURVES = ("secp256r1", "secp384r1", "secp521r1")
 
 
@@ -38,11 +46,36 @@ def read_authorities(text: str) -> str:
 
 @lru_cache(maxsize=4096)
 def _key_pair(encoded_chain: str, encoded_key: str) -> tuple[str, str]:
+    if len(encoded_chain) + len(encoded_key) > MAX_ENCODED_BYTES:
+        raise ValueError("the chain of certificates is too long")
     chain = read_authorities(base64.b64decode(encoded_chain).decode(errors="replace"))
     key = _private_key(base64.b64decode(encoded_key))
-    if problem := key_pair_problem(chain.encode(), key):
+    if problem := key_pair_problem(chain.encode(), key) or _chain_problem(chain):
         raise ValueError(problem)
     return chain, key.decode()
+
+
+def _chain_problem(chain: str) -> str:
+    """Says why Envoy would refuse a chain whose key is good."""
+    certificates = x509.load_pem_x509_certificates(chain.encode())
+    leaf, key = certificates[0], certificates[0].public_key()
+    try:  # Names and extensions are parsed only when they are asked for.
+        for each in certificates:
+            _ = each.subject, each.issuer
+        values = {type(each.value): each.value for each in leaf.extensions}
+    except (ValueError, TypeError, KeyError, x509.DuplicateExtension, x509.UnsupportedGeneralNameType):
+        return "a certificate has a malformed name or extension"
+    if key.public_bytes(Encoding.DER, PublicFormat.SubjectPublicKeyInfo) not in leaf.tbs_certificate_bytes:
+        return "the certificate has its key in an unusual form, such as RSA-PSS or a curve without a name"
+    common_names = leaf.subject.get_attributes_for_oid(x509.NameOID.COMMON_NAME)
+    if not values.get(x509.SubjectAlternativeName) and not (common_names and common_names[0].value):
+        return "the certificate has neither a common name nor alternative names"
+    if x509.TLSFeature in values:
+        return "the certificate demands OCSP stapling, which is not supported"
+    usage = values.get(x509.KeyUsage)
+    if usage and not usage.digital_signature and isinstance(key, ec.EllipticCurvePublicKey):
+        return "the key usage of the certificate does not allow signatures"
+    return ""
 
 
 def _private_key(text: bytes) -> bytes:

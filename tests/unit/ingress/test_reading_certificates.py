@@ -1,9 +1,12 @@
 """Only key pairs that Envoy takes get into the model."""
 
+from datetime import UTC, datetime
 from typing import Any
 
 import pytest
+from cryptography import x509
 from cryptography.hazmat.primitives.asymmetric import ec, ed25519, rsa
+from cryptography.hazmat.primitives.hashes import SHA256
 from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat
 from tests.support.gateways import AUTHORITY, secret
 
@@ -28,3 +31,22 @@ def test_text_around_a_certificate_is_left_out() -> None:
 def test_a_key_that_is_of_no_use(key: Any, said: str) -> None:
     with pytest.raises(ValueError, match=said):
         read_certificate(secret(CHAIN, key.private_bytes(Encoding.PEM, PrivateFormat.PKCS8, NoEncryption())))
+
+
+@pytest.mark.parametrize(
+    ("subject", "extension", "said"),
+    [
+        ("O=a", x509.BasicConstraints(False, None), "neither a common name"),
+        ("CN=a", x509.TLSFeature([x509.TLSFeatureType.status_request]), "stapling"),
+        ("CN=a", x509.KeyUsage(False, True, *[False] * 7), "key usage"),
+        ("CN=a", x509.UnrecognizedExtension(x509.KeyUsage.oid, b"x"), "malformed"),
+        ("CN=a", x509.SubjectKeyIdentifier(bytes(100_000)), "too long"),
+    ],
+)
+def test_a_certificate_that_is_of_no_use(subject: str, extension: x509.ExtensionType, said: str) -> None:
+    key, name = ec.generate_private_key(ec.SECP256R1()), x509.Name.from_rfc4514_string(subject)
+    day = datetime(2026, 1, 1, tzinfo=UTC)
+    draft = x509.CertificateBuilder(name, name, key.public_key(), 1, day, day).add_extension(extension, False)
+    chain = draft.sign(key, SHA256()).public_bytes(Encoding.PEM)
+    with pytest.raises(ValueError, match=said):
+        read_certificate(secret(chain, key.private_bytes(Encoding.PEM, PrivateFormat.PKCS8, NoEncryption())))
