@@ -117,3 +117,8 @@ def test_a_proxy_is_ready_only_when_configured_and_hides_its_admin_interface(
             wait_for("readiness", lambda: status.get(READY_PATH).status_code == 200)
             assert "envoy_server_live" in status.get(METRICS_PATH).text
             assert status.get("/config_dump").status_code == 404
+
+
+def test_an_endpoint_with_an_impossible_port_is_left_out(site: Site, blue: Echo) -> None:
+    site.serve(rule(forward(blue.upstream)), blue=[70_000, -1, blue.upstream.port])
+    assert site.ask().seen["backend"] == "blue"

@@ -94,7 +94,7 @@ def by_port(slices: Iterable[Obj]) -> dict[ServicePort, list[Endpoint]]:
     found: dict[ServicePort, list[Endpoint]] = {}
     for piece in slices:
         for port in piece.get("ports") or ():
-            if number := port.get("port"):
+            if 0 < (number := port.get("port") or 0) <= 65535:  # the API takes any number
                 name = ServicePort(port.get("name") or "", port.get("protocol") or "TCP")
                 found.setdefault(name, []).extend(endpoints(piece, number))
     return found
