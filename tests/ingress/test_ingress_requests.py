@@ -25,3 +25,19 @@ def test_rewrites_wildcards_and_passwords(site: Site, blue: Echo) -> None:
     assert site.ask("/admin", {"authorization": "Basic " + base64.b64encode(b"ann:sesame").decode()}).status == 200
     assert "INGRESSCOOKIE" in site.ask("/", {"host": "A.wild.test:80"}).headers["set-cookie"]
     assert site.ask("/", {"host": "a.b.wild.test"}).status == 404
+
+
+def test_no_spelling_gets_from_a_guarded_rule_to_an_open_one(site: Site, blue: Echo) -> None:
+    guard = {"whitelist_source_range": "10.0.0.1"}
+    made = translated(
+        make("Service", "web", ports=[{"name": "http", "port": blue.upstream.port}]),
+        ingress("a", "/"),
+        ingress("b", "/@me", **guard),
+        ingress("c", "/v1:stop", kind="Exact", **guard),
+        ingress("d", "/café", kind="ImplementationSpecific", **guard),
+        ingress("e", "*.wild.test/", **guard),
+    )
+    site.envoy.serve(replace(made.listeners[0], port=site.port))
+    assert {site.ask(path).status for path in ("/@me", "/%40me/a", "/v1%3astop", "/caf%C3%A9s")} == {403}
+    assert {site.ask(path).status for path in ("/@men", "/v1:stop/a")} == {200}
+    assert site.ask("/", {"host": "a.wild.test:+80"}).status == 403

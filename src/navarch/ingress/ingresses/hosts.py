@@ -118,6 +118,6 @@ def _only(rule: Rule, header: ValueMatch) -> Rule:
 
 def _virtual_host(name: str, rules: list[Rule]) -> VirtualHost:
     if name.startswith("*."):
-        one_label = ValueMatch("host", rf"(?i)[^.]+{re.escape(name[1:])}\.?(:\d*)?", regex=True)
+        one_label = ValueMatch("host", rf"(?i)[^.]+{re.escape(name[1:])}\.?(:.*)?", regex=True)
         rules = [_only(each, one_label) for each in rules]
     return VirtualHost(name, tuple(rules))

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from dataclasses import replace
 from typing import Literal, NamedTuple
+from urllib.parse import quote
 
 from navarch.api.objects import annotations_of
 from navarch.client.interface import Resource
@@ -26,6 +27,8 @@ ACME = "/.well-known/acme-challenge/"
 MAX_PATHS = 1000
 MAX_GUARDS = 20_000
 """Ranges, users and origins of one Ingress, counted once for each of its paths."""
+_ESCAPABLE = re.compile(r"[^A-Za-z0-9/._~%-]")
+"""The characters whose percent-encoding Envoy does not undo."""
 
 
 class Place(NamedTuple):
@@ -119,19 +122,15 @@ class Reading:
             return DEFAULT, PathMatch()
         value = path.get("path") or "/"
         if path["pathType"] == "Exact":
-            check(path_problem(value))
-            return Place(value, "exact"), PathMatch("exact", value)
+            return Place(value, "exact"), _literal(PathMatch("exact", value))
         if value != "/" and (self.values.get("use-regex") or "rewrite-target" in self.values):
             check(regex_problem(value))
-            pattern = f"(?i)(?:{value}).*"
-        else:
-            check(path_problem(value))
-            if path["pathType"] == "Prefix" or value == "/":
-                prefix = value.rstrip("/") or "/"
-                return Place(prefix, "prefix"), PathMatch("prefix", prefix)
-            pattern = f"{re.escape(value)}.*"
-        check(regex_problem(pattern))
-        return Place(value, "prefix"), PathMatch("regex", pattern)
+            return Place(value, "prefix"), _regex(f"(?i)(?:{value}).*")
+        if path["pathType"] == "Prefix" or value == "/":
+            prefix = value.rstrip("/") or "/"
+            return Place(prefix, "prefix"), _literal(PathMatch("prefix", prefix))
+        check(path_problem(value))
+        return Place(value, "prefix"), _regex(f"{_spellings(value)}.*")
 
     def _rule(self, place: Place, match: PathMatch, backend: Obj) -> Rule:
         source = self.source._replace(section=place.path or "default")
@@ -196,6 +195,26 @@ class Reading:
                 served = host if covers(name, host) else name
                 if served == name or served not in self.certificates:
                     self.certificates[served], self.secret_names[served] = certificate, tls.get("secretName", "")
+
+
+def _regex(pattern: str) -> PathMatch:
+    check(regex_problem(pattern))
+    return PathMatch("regex", pattern)
+
+
+def _literal(match: PathMatch) -> PathMatch:
+    """Returns a match for an exact path or a prefix, however a client spells it."""
+    check(path_problem(match.value))
+    if not _ESCAPABLE.search(match.value):
+        return match
+    return _regex(_spellings(match.value) + ("(?:/.*)?" if match.type == "prefix" else ""))
+
+
+def _spellings(path: str) -> str:
+    """Returns a pattern that takes both `/@me` and `/%40me`, which are the same to a backend."""
+    return "".join(
+        f"(?:{re.escape(each)}|(?i:{quote(each)}))" if _ESCAPABLE.match(each) else re.escape(each) for each in path
+    )
 
 
 def substance(ingress: Obj) -> tuple[object, ...]:
