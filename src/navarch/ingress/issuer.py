@@ -47,7 +47,9 @@ def wanted(obj: Obj) -> dict[Key, set[str]]:
     """Returns the host names that an Ingress or a Gateway wants in each Secret of its own namespace."""
     if annotations_of(obj).get(ISSUE) != "true":
         return {}
-    namespace, ruled = key_of(obj).namespace, [each.get("host") for each in entries(obj, "spec", "rules")]
+    namespace = key_of(obj).namespace
+    named = {host for each in entries(obj, "spec", "rules") if (host := each.get("host")) and isinstance(host, str)}
+    ruled = sorted(named)[: MAX_NAMES + 1]  # enough to be refused
     asked = [(each.get("secretName"), each.get("hosts") or ruled) for each in entries(obj, "spec", "tls")]
     for listener in entries(obj, "spec", "listeners"):
         asked += [

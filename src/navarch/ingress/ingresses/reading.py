@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import re
 from dataclasses import replace
+from functools import cache
+from itertools import accumulate
 from typing import Literal, NamedTuple
 from urllib.parse import quote
 
@@ -25,6 +27,10 @@ from navarch.machinery.types import Obj, key_of
 
 ACME = "/.well-known/acme-challenge/"
 MAX_PATHS = 1000
+MAX_PATH_TEXT = 100_000
+"""Characters in all paths of one Ingress."""
+MAX_TLS_COMPARISONS = 50_000
+"""A TLS host that is a wildcard, or has no rule of its own, is compared with each host of the Ingress."""
 MAX_GUARDS = 20_000
 """Ranges, users and origins of one Ingress, counted once for each of its paths."""
 _ESCAPABLE = re.compile(r"[^A-Za-z0-9/._~%-]")
@@ -58,8 +64,7 @@ class Reading:
             self.values["enable-cors"] = False
         self._access, self._cors = policies.access(self.values, self._basic_auth()), policies.cors(self.values)
         self._read_paths(paths_of(ingress))
-        for each in entries(ingress, "spec", "tls")[:MAX_PATHS]:
-            self._read_tls(each)
+        self._read_tls(entries(ingress, "spec", "tls"))
         if self.closed:
             self.problems.insert(0, Problem("Closed", f"all requests get 503: {self.closed}"))
 
@@ -91,9 +96,13 @@ class Reading:
     def _read_paths(self, paths: list[tuple[str, Obj]]) -> None:
         guards = sum(len(each) for each in self.values.values() if isinstance(each, tuple))
         guards += len(self._access.basic_auth.users) if self._access and self._access.basic_auth else 0
-        if len(paths) > MAX_PATHS or len(paths) * guards > MAX_GUARDS:
+        lengths = accumulate(len(path.get("path") or "") for _, path in paths[:MAX_PATHS])
+        taken = sum(each <= MAX_PATH_TEXT for each in lengths)
+        if taken < len(paths):
+            self.problems.append(Problem("TooLarge", f"paths after the first {taken} are left out"))
+        if taken < len(paths) or len(paths) * guards > MAX_GUARDS:
             self.closed = "the Ingress is too large; split it"
-        for host, path in paths[:MAX_PATHS]:
+        for host, path in paths[:taken]:
             try:
                 place, match = self._match(path)
                 self.rules.setdefault(host, {}).setdefault(place, self._rule(place, match, path["backend"]))
@@ -178,23 +187,31 @@ class Reading:
             sticky=policies.sticky(values),
         )
 
-    def _read_tls(self, tls: Obj) -> None:
+    def _read_tls(self, tls: list[Obj]) -> None:
         """A certificate counts for the hosts that this Ingress serves."""
-        try:
-            certificate = read_certificate(self._get(SECRETS, tls.get("secretName", "")))
-        except ValueError as error:
-            certificate = None
-            self.problems.append(Problem("InvalidCertificate", str(error)))
-        for name in (tls.get("hosts") or [ANY_HOST])[:MAX_PATHS]:
-            hosts = [name] if name in self.rules else []
+        asked = [(name, each.get("secretName", "")) for each in tls for name in each.get("hosts") or [ANY_HOST]]
+        certificate, compared = cache(self._certificate), 0
+        for number, (name, secret) in enumerate(asked):
+            if number == MAX_PATHS or compared > MAX_TLS_COMPARISONS:
+                self.problems.insert(0, Problem("TooLarge", f"TLS hosts after the first {number} are left out"))
+                return
+            found, hosts = certificate(secret), [name] if name in self.rules else []
             if not hosts or name.startswith("*"):
                 hosts = [host for host in self.rules if covers(name, host) or covers(host, name)]
+                compared += len(self.rules)
             if not hosts:
                 self.problems.append(Problem("InvalidCertificate", f"no rule serves the TLS host {name}"))
             for host in hosts:
                 served = host if covers(name, host) else name
                 if served == name or served not in self.certificates:
-                    self.certificates[served], self.secret_names[served] = certificate, tls.get("secretName", "")
+                    self.certificates[served], self.secret_names[served] = found, secret
+
+    def _certificate(self, secret: str) -> model.Certificate | None:
+        try:
+            return read_certificate(self._get(SECRETS, secret))
+        except ValueError as error:
+            self.problems.append(Problem("InvalidCertificate", str(error)))
+            return None
 
 
 def _regex(pattern: str) -> PathMatch:

@@ -5,16 +5,25 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterable
 from dataclasses import dataclass, field
+from typing import NamedTuple
 
 from navarch.controlloop.plan import Caches
 from navarch.ingress.gateway.fields import Problem
 from navarch.ingress.ingresses.hosts import Host, merge
 from navarch.ingress.ingresses.reading import Reading
-from navarch.ingress.model import ANY_HOST, Listener, RouteTable, Server, Source, VirtualHost
+from navarch.ingress.model import ANY_HOST, Access, Listener, RouteTable, Rule, Server, Source, VirtualHost
 from navarch.machinery.types import Key, Obj, key_of
 
 MAX_COPIED_RULES = 10_000
-"""Rules without a host are copied to each wildcard. Past this number only the default backend is."""
+"""Rules without a host are copied to each wildcard, and the default backend to each host."""
+_NOT_COPIED = Problem("TooLarge", "the rules without a host are too large to take what all other hosts leave")
+
+
+class Copying(NamedTuple):
+    """Whether the rules without a host, and the default backend, are small enough to be copied."""
+
+    rules: bool = True
+    default: bool = True
 
 
 @dataclass(frozen=True, slots=True)
@@ -28,6 +37,9 @@ class Translation:
         for host in self.hosts.values():
             for key, problem in host.problems:
                 found[key].append(problem)
+        if not all(_copying(self.hosts)):
+            for reading in self.hosts[ANY_HOST].readings:
+                found[reading.key].insert(0, _NOT_COPIED)
         return found
 
 
@@ -49,8 +61,9 @@ def translate(
         kept = last.hosts.get(name)
         hosts[name] = kept if kept and kept.readings == named else merge(name, named)
     has_default = ANY_HOST in hosts and hosts[ANY_HOST].has_default
-    plain = _table("http", {name: each.plain for name, each in hosts.items()}, has_default=has_default)
-    secure = _table("https", {name: each.secure for name, each in hosts.items()}, has_default=has_default)
+    copying = _copying(hosts)
+    plain = _table("http", {name: each.plain for name, each in hosts.items()}, copying, has_default=has_default)
+    secure = _table("https", {name: each.secure for name, each in hosts.items()}, copying, has_default=has_default)
     listeners = [Listener(port=80, servers=(Server(source=Source("IngressClass", "", class_name), handler=plain),))]
     if servers := tuple(
         Server(source=each.tls[0], server_name=name, tls=each.tls[1], handler=secure)
@@ -61,11 +74,28 @@ def translate(
     return Translation(tuple(listeners), readings, hosts)
 
 
-def _table(name: str, hosts: dict[str, VirtualHost], *, has_default: bool) -> RouteTable:
+def _copying(hosts: dict[str, Host]) -> Copying:
+    if (hostless := hosts.get(ANY_HOST)) is None:
+        return Copying()
+    sizes = [_size(each) for each in hostless.secure.rules]
+    return Copying(
+        rules=sum(sizes) * sum(each.startswith("*.") for each in hosts) <= MAX_COPIED_RULES,
+        default=not hostless.has_default or (sizes[-1] - 1) * len(hosts) <= MAX_COPIED_RULES,
+    )
+
+
+def _size(rule: Rule) -> int:
+    """Returns what a copy costs, in plain rules. Five ranges, users or origins cost about as much as one."""
+    access = rule.access or Access()
+    users, origins = access.basic_auth.users if access.basic_auth else (), rule.cors.origins if rule.cors else ()
+    return 1 + (len(access.allowed_cidrs) + len(access.denied_cidrs) + len(users) + len(origins)) // 5
+
+
+def _table(name: str, hosts: dict[str, VirtualHost], copying: Copying, *, has_default: bool) -> RouteTable:
     """What a wildcard leaves goes to the rules without a host; what another host leaves, to the default backend."""
     hostless = hosts[ANY_HOST].rules if ANY_HOST in hosts else ()
-    default = hostless[-1:] if has_default else ()
-    if len(hostless) * sum(each.startswith("*.") for each in hosts) > MAX_COPIED_RULES:
+    default = hostless[-1:] if has_default and copying.default else ()
+    if not copying.rules:
         hostless = default
 
     def completed(host: VirtualHost) -> VirtualHost:

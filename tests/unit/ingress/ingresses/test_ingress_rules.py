@@ -6,6 +6,7 @@ from tests.support.ingresses import answer, ingress, secured, translated
 
 from navarch.ingress.ingresses.annotations import PARSERS
 from navarch.ingress.ingresses.translate import Translation
+from navarch.machinery.types import Obj
 
 
 def told(made: Translation) -> list[str]:
@@ -90,3 +91,23 @@ def test_a_guarded_path_that_cannot_be_read_does_not_fall_to_an_open_one() -> No
     guarded = ingress("a", "app.test/admin(?!/public)", use_regex="true", whitelist_source_range="10.0.0.1")
     made = translated(guarded, ingress("b"))
     assert (answer(made, "app.test/admin/x"), answer(made)) == (503, "web")
+
+
+def many(name: str, url: str, count: int, **spec: object) -> Obj:
+    rules = [ingress(url=url.format(number))["spec"]["rules"][0] for number in range(count)]
+    return ingress(name) | {"spec": {"rules": rules, **spec}}
+
+
+def test_what_is_cut_from_a_large_ingress_is_told() -> None:
+    assert told(translated(many("a", "app.test/{}", 1001))) == ["a Closed", "a TooLarge"]
+    assert told(translated(many("a", "app.test/{}" + "a" * 4000, 30))) == ["a Closed", "a TooLarge"]
+    assert told(translated(many("a", "h{}.test/", 300, tls=[{"secretName": "tls"}] * 300))) == ["a TooLarge"]
+
+
+def test_rules_without_a_host_are_not_copied_without_end() -> None:
+    hosts = many("b", "*.h{}.test/b", 101)
+    default = ingress(denylist_source_range=",".join(f"fd00::{number}" for number in range(1000)))
+    default["spec"] = {"defaultBackend": {"service": {"name": "web", "port": {"number": 80}}}}
+    for large in (many("a", "/{}", 100), default):
+        made = translated(large, hosts)
+        assert (answer(made, "app.test/1"), answer(made, "a.h1.test/1"), told(made)) == ("web", 404, ["a TooLarge"])
