@@ -34,7 +34,7 @@ def _like(pattern: str, what: str) -> Parser:
 _digits = _like(r"\d{1,10}", "a number")
 _token = _like(r"[\w.*-]{1,256}", "a name")
 _path = _like(f"/(?:{_PATH_CHARACTER})*", "a path without variables or a query")
-_origin = _like(r"\*|[a-z][a-z0-9+.-]*://(\*\.)?[\w.-]{1,253}(:\d{1,5})?", "* or origins like https://example.com")
+_origin = _like(r"\*|null|[a-z][a-z0-9+.-]*://(\*\.)?[\w.-]{1,253}(:\d{1,5})?", "* or origins like https://example.com")
 
 
 def _flag(value: str) -> bool:
@@ -71,8 +71,8 @@ def _seconds(value: str) -> int:
 
 
 def _size(value: str) -> int:
-    value = _like(r"\d{1,10}|\d{1,6}[kmg]", "a size like 8m")(value.lower())
-    return int(value.rstrip("kmg")) * {"k": 2**10, "m": 2**20, "g": 2**30}.get(value[-1], 1)
+    value = _like(r"\d{1,10}b?|\d{1,6}[kmg]", "a size like 8m")(value.lower())
+    return int(value.rstrip("bkmg")) * {"k": 2**10, "m": 2**20, "g": 2**30}.get(value[-1], 1)
 
 
 def _search(value: str) -> str:
@@ -167,4 +167,6 @@ def read_annotations(annotations: Mapping[str, str]) -> Annotations:
 def _protects(name: str, value: str) -> bool:
     if name.endswith("-snippet") and _PROTECTIVE_DIRECTIVE.search(value):
         return True
+    if name in ("permanent-redirect", "temporal-redirect"):  # nobody was meant to reach the backend
+        return bool(value)
     return bool(_PROTECTIVE.match(name)) and value not in ("false", "off")

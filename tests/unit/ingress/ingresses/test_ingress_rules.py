@@ -60,6 +60,7 @@ def test_a_canary_is_guarded_as_its_main_ingress() -> None:
         {"auth_type": "basic", "auth_secret": "../../tls"},
         {"auth_type": "basic", "auth_secret": "tls"},
         {"whitelist_source_range": "10.0.0.0/33"},
+        {"permanent_redirect": "https://login.test/?from=admin"},
         {"server_snippet": "deny all;"},
     ],
 )
@@ -68,7 +69,9 @@ def test_a_guard_that_cannot_work_closes_its_paths(guard: dict[str, str]) -> Non
     assert (answer(made, "app.test/admin"), answer(made), told(made)[0]) == (503, "web", "a Closed")
 
 
-@pytest.mark.parametrize("name", [*PARSERS, "configuration-snippet", "mirror-target", "mirror-host"])
+@pytest.mark.parametrize(
+    "name", [*PARSERS, "configuration-snippet", "mirror-target", "mirror-host", "auth-method", "auth-proxy-set-headers"]
+)
 def test_injected_text_is_refused(name: str) -> None:
     made = translated(ingress(**{name: '/a";\r\nevil /etc;#'}))
     assert told(made)
@@ -111,3 +114,8 @@ def test_rules_without_a_host_are_not_copied_without_end() -> None:
     for large in (many("a", "/{}", 100), default):
         made = translated(large, hosts)
         assert (answer(made, "app.test/1"), answer(made, "a.h1.test/1"), told(made)) == ("web", 404, ["a TooLarge"])
+
+
+def test_rare_values_that_nginx_takes() -> None:
+    rule = rule_for(translated(ingress(proxy_body_size="100B", enable_cors="true", cors_allow_origin="null")))
+    assert (rule.access.max_body_bytes, rule.cors.origins) == (100, ("null",))
