@@ -14,6 +14,9 @@ from navarch.api import wire
 from navarch.dns import corefile
 from navarch.dns import wire as dns
 from navarch.http.spdy import DICTIONARY
+from navarch.ingress.xds.snapshot import TYPES
+from navarch.ingress.xds.wire import TYPE_PREFIX
+from navarch.machinery.protobuf import Tables
 
 TREE: Any = {
     **POD,
@@ -148,6 +151,13 @@ def _dns() -> list[bytes]:
     return [*questions, dns.pack_answer(dns.parse_question(questions[0]), dns.Reply(0, [alias], [soa]))]
 
 
+def _xds() -> list[bytes]:
+    fields = "type=2:string add=3:[]string drop=4:[]string has=5:map<string> nonce=6:string error=7:Status"
+    tables = Tables({"Request": fields, "Status": "message=2:string"})
+    request = {"add": ["a", "*"], "drop": ["b"], "has": {"c": "1"}, "nonce": "1", "error": {"message": "no"}}
+    return [tables.encode("Request", request | {"type": TYPE_PREFIX + kind}) for kind in TYPES]
+
+
 def inputs() -> dict[str, list[bytes]]:
     """By target, those that once failed at the end."""
     made = {
@@ -175,6 +185,7 @@ def inputs() -> dict[str, list[bytes]]:
         ],
         "spdy": _spdy(),
         "websocket": _websocket(),
+        "xds": _xds(),
     }
     for name, found in FOUND.items():
         made[name].extend(found)

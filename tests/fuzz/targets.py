@@ -24,6 +24,9 @@ from navarch.apiserver.registry.list_watch import decode_continue
 from navarch.apiserver.request import Request, User
 from navarch.dns import answers, corefile, wire
 from navarch.http.spdy import Session
+from navarch.ingress.xds.snapshot import TYPES, Resource
+from navarch.ingress.xds.stream import DeltaStream
+from navarch.ingress.xds.wire import decode_request
 from navarch.kubelet.streams.channels import Channels
 from navarch.machinery import decode, selectors
 from navarch.machinery.apply import fieldset, managers
@@ -265,6 +268,17 @@ def node_attachment(data: bytes) -> None:
     assert peers.read_attachment(found.encoded()) == found
 
 
+def xds_request(data: bytes) -> None:
+    """A proxy's request, twice: the second may acknowledge what the first has brought."""
+    stream = DeltaStream()
+    for _ in range(2):
+        try:
+            stream.receive(decode_request(data))
+        except ValueError:
+            return
+        list(stream.respond({kind: {"a": Resource({}, "1", b"")} for kind in TYPES}))
+
+
 TARGETS: dict[str, Target] = {
     "json": json_body,
     "yaml": yaml_body,
@@ -284,6 +298,7 @@ TARGETS: dict[str, Target] = {
     "node-attachment": node_attachment,
     "spdy": spdy,
     "websocket": websocket,
+    "xds": xds_request,
 }
 
 
