@@ -21,7 +21,7 @@ from navarch.ingress.ingresses.annotations import PREFIX, read_annotations
 from navarch.ingress.matching import covers
 from navarch.ingress.model import ANY_HOST, Match, PathMatch, PathRewrite, Respond, Rule
 from navarch.ingress.upstreams import upstream
-from navarch.ingress.validation import path_problem, regex_problem
+from navarch.ingress.validation import MAX_PROGRAM_SIZE, path_problem, regex_problem
 from navarch.machinery.patterns import compiled
 from navarch.machinery.types import Obj, key_of
 
@@ -29,6 +29,8 @@ ACME = "/.well-known/acme-challenge/"
 MAX_PATHS = 1000
 MAX_PATH_TEXT = 100_000
 """Characters in all paths of one Ingress."""
+MAX_PROGRAMS = 50 * MAX_PROGRAM_SIZE
+"""The size of all regular expressions of one Ingress."""
 MAX_TLS_COMPARISONS = 50_000
 """A TLS host that is a wildcard, or has no rule of its own, is compared with each host of the Ingress."""
 MAX_GUARDS = 20_000
@@ -59,6 +61,7 @@ class Reading:
         self.secret_names: dict[str, str] = {}
         self.closed = f"{', '.join(unmet)} cannot be enforced" if unmet else ""
         self._substance, self._caches = substance(ingress), caches
+        self._programs = 0
         self._read: list[tuple[Resource, str, Obj | None]] = []
         if f"{PREFIX}cors-allow-origin" in annotations_of(ingress) and "cors-allow-origin" not in self.values:
             self.values["enable-cors"] = False
@@ -133,13 +136,24 @@ class Reading:
         if path["pathType"] == "Exact":
             return Place(value, "exact"), _literal(PathMatch("exact", value))
         if value != "/" and (self.values.get("use-regex") or "rewrite-target" in self.values):
-            check(regex_problem(value))
-            return Place(value, "prefix"), _regex(f"(?i)(?:{value}).*")
+            return Place(value, "prefix"), self._expression(value)
         if path["pathType"] == "Prefix" or value == "/":
             prefix = value.rstrip("/") or "/"
             return Place(prefix, "prefix"), _literal(PathMatch("prefix", prefix))
         check(path_problem(value))
         return Place(value, "prefix"), _regex(f"{_spellings(value)}.*")
+
+    def _expression(self, value: str) -> PathMatch:
+        """Reads a path as a regular expression. One that is refused counts as the largest."""
+        check("" if self._programs < MAX_PROGRAMS else "the Ingress's regular expressions are too complex together")
+        size = MAX_PROGRAM_SIZE
+        try:
+            check(regex_problem(value))
+            match = _regex(f"(?i)(?:{value}).*")
+            size = compiled(match.value).expression.programsize
+            return match
+        finally:
+            self._programs += size
 
     def _rule(self, place: Place, match: PathMatch, backend: Obj) -> Rule:
         source = self.source._replace(section=place.path or "default")

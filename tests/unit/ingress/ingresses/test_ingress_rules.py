@@ -119,3 +119,8 @@ def test_rules_without_a_host_are_not_copied_without_end() -> None:
 def test_rare_values_that_nginx_takes() -> None:
     rule = rule_for(translated(ingress(proxy_body_size="100B", enable_cors="true", cors_allow_origin="null")))
     assert (rule.access.max_body_bytes, rule.cors.origins) == (100, ("null",))
+
+
+def test_the_regular_expressions_of_an_ingress_share_a_budget() -> None:
+    made = translated(ingress(use_regex="true") | {"spec": many("a", "h{}.test/a{{900}}|/b", 60)["spec"]})
+    assert (answer(made, "h0.test/b"), answer(made, "h59.test/b"), told(made)[0]) == ("web", 404, "a InvalidPath")
