@@ -10,6 +10,7 @@ from typing import Any
 
 import httpx
 import pytest
+from tests.support.harness import wait_for
 from tests.support.proxy_models import forward, listener, rule, server, stream, table, upstream
 from tests.support.proxy_traffic import Echo, Site, ask
 
@@ -173,3 +174,19 @@ def test_weights_share_udp_clients(site: Site) -> None:
                 assert client.recv(9000) == bytes(4000)
                 chosen.append(backend)
         assert 25 < chosen.count(light) < 145
+
+
+def test_a_refused_certificate_takes_no_other_with_it(site: Site) -> None:
+    good = [server(OK, server_name=f"good{number}.test", tls=frontend(f"good{number}.test")) for number in range(8)]
+    broken = [FrontendTls(certificates=(certificate(f"bad{number}", (b"a", b"b")),)) for number in range(4)]
+    bad = [server(OK, server_name=f"bad{number}.test", tls=each) for number, each in enumerate(broken)]
+    site.envoy.plane.run(site.envoy.plane.publish(listener(site.port, *bad, *good, transport="tls")))
+
+    def answers(name: str) -> bool:
+        try:
+            with site.connect() as plain, trusting().wrap_socket(plain, server_hostname=name) as connection:
+                return ask(connection).status == 200
+        except OSError:
+            return False
+
+    wait_for("the other hosts", lambda: all(answers(each.server_name) for each in good))

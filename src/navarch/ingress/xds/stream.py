@@ -78,6 +78,8 @@ class DeltaStream:
             subscription.refused.difference_update(subscription.sent)
             return ""
         subscription.refused.update(subscription.sent)
+        if kind == SECRET and len(subscription.sent) > 1:  # Envoy stops at the bad one, so each is sent again, alone.
+            subscription.versions |= dict.fromkeys(subscription.versions.keys() & subscription.sent, "")
         return _refusal(kind, request["error_detail"])
 
     def has(self, snapshot: Snapshot) -> bool:
@@ -120,6 +122,8 @@ class DeltaStream:
         due = {name: each for name, each in wanted.items() if has.get(name) != each.version}
         if not wants_all:
             due = {name: each for name, each in due.items() if name in has}
+        if kind == SECRET and (suspects := subscription.refused & due.keys()):
+            due = {min(suspects): due[min(suspects)]}
         if due or removed or (wants_all and not subscription.answered):
             has.update((name, each.version) for name, each in due.items())
             for name in removed:
