@@ -14,7 +14,7 @@ from navarch.ingress.gateway.references import GROUP
 from navarch.ingress.ingresses.controller import class_name
 from navarch.ingress.ingresses.hosts import Host
 from navarch.ingress.ingresses.policies import keeps_out
-from navarch.ingress.ingresses.reading import paths_of
+from navarch.ingress.ingresses.reading import ISSUING, paths_of
 from navarch.ingress.ingresses.translate import Translation, translate
 from navarch.ingress.model import ANY_HOST, CLASS, Cors, Forward, Redirect, Respond, Rule
 from navarch.machinery.types import Key, Obj, key_of
@@ -79,7 +79,9 @@ def _assumed_services(ingresses: list[Obj]) -> list[Obj]:
 def _losses(made: Translation) -> Iterator[str]:
     for key, problems in made.problems().items():
         yield from (
-            f"{key}: {each.message}" for each in problems if each.reason not in ("InvalidCertificate", "Closed")
+            f"{key}: {each.message}"
+            for each in problems
+            if each.reason not in ("InvalidCertificate", "Closed", ISSUING)
         )
         if names := [name for name in made.readings[key].values if name.startswith(_NO_EQUIVALENT)]:
             yield f"{key}: an HTTPRoute has nothing for {', '.join(names)}"

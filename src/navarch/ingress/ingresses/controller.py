@@ -12,7 +12,7 @@ from navarch.ingress.gateway.controller import PUBLISH_PAUSE, WRITE_PAUSE, Deplo
 from navarch.ingress.gateway.fields import Problem, entries, part
 from navarch.ingress.gateway.translate import HTTP3
 from navarch.ingress.ingresses.annotations import PREFIX
-from navarch.ingress.ingresses.reading import paths_of
+from navarch.ingress.ingresses.reading import ISSUING, paths_of
 from navarch.ingress.ingresses.translate import Translation, translate
 from navarch.ingress.model import CONTROLLER, Proxies, Proxy
 from navarch.machinery.types import Key, Obj, key_of
@@ -163,7 +163,8 @@ class StatusController(_Writer):
                 told.problems[what] = before.problems.get(what, 0.0)
                 if now - told.problems[what] >= REMIND_SECONDS:
                     told.problems[what] = now
-                    events.append(RecordEvent(ingress, "Warning", problem.reason, problem.message[:1024]))
+                    level = "Normal" if problem.reason == ISSUING else "Warning"
+                    events.append(RecordEvent(ingress, level, problem.reason, problem.message[:1024]))
         memory = Run("remember", (translated.key, told)) if problems else Run("forget", (translated.key,))
         remind = REMIND_SECONDS if told.problems else None
         return Plan([*writes, *events, memory], remind, debounce=translated.pause(WRITE_PAUSE), keep_going=True)

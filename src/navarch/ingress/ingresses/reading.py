@@ -18,6 +18,7 @@ from navarch.ingress.certificates import read_certificate
 from navarch.ingress.gateway.fields import Problem, check, entries, part, seniority
 from navarch.ingress.ingresses import policies
 from navarch.ingress.ingresses.annotations import PREFIX, read_annotations
+from navarch.ingress.issuer import ISSUE
 from navarch.ingress.matching import covers
 from navarch.ingress.model import ANY_HOST, Match, PathMatch, PathRewrite, Respond, Rule
 from navarch.ingress.upstreams import upstream
@@ -26,6 +27,8 @@ from navarch.machinery.patterns import compiled
 from navarch.machinery.types import Obj, key_of
 
 ACME = "/.well-known/acme-challenge/"
+ISSUING = "Issuing"
+"""The reason of the one problem that passes by itself."""
 MAX_PATHS = 1000
 MAX_PATH_TEXT = 100_000
 """Characters in all paths of one Ingress."""
@@ -67,7 +70,7 @@ class Reading:
             self.values["enable-cors"] = False
         self._access, self._cors = policies.access(self.values, self._basic_auth()), policies.cors(self.values)
         self._read_paths(paths_of(ingress))
-        self._read_tls(entries(ingress, "spec", "tls"))
+        self._read_tls(entries(ingress, "spec", "tls"), issued=annotations_of(ingress).get(ISSUE) == "true")
         if self.closed:
             self.problems.insert(0, Problem("Closed", f"all requests get 503: {self.closed}"))
 
@@ -201,7 +204,7 @@ class Reading:
             sticky=policies.sticky(values),
         )
 
-    def _read_tls(self, tls: list[Obj]) -> None:
+    def _read_tls(self, tls: list[Obj], *, issued: bool) -> None:
         """A certificate counts for the hosts that this Ingress serves."""
         asked = [(name, each.get("secretName", "")) for each in tls for name in each.get("hosts") or [ANY_HOST]]
         certificate, compared = cache(self._certificate), 0
@@ -209,7 +212,7 @@ class Reading:
             if number == MAX_PATHS or compared > MAX_TLS_COMPARISONS:
                 self.problems.insert(0, Problem("TooLarge", f"TLS hosts after the first {number} are left out"))
                 return
-            found, hosts = certificate(secret), [name] if name in self.rules else []
+            found, hosts = certificate(secret, issued=issued), [name] if name in self.rules else []
             if not hosts or name.startswith("*"):
                 hosts = [host for host in self.rules if covers(name, host) or covers(host, name)]
                 compared += len(self.rules)
@@ -220,11 +223,15 @@ class Reading:
                 if served == name or served not in self.certificates:
                     self.certificates[served], self.secret_names[served] = found, secret
 
-    def _certificate(self, secret: str) -> model.Certificate | None:
+    def _certificate(self, name: str, *, issued: bool) -> model.Certificate | None:
         try:
-            return read_certificate(self._get(SECRETS, secret))
+            check("" if name else "an entry of spec.tls has no secretName")
+            return read_certificate(self._get(SECRETS, name))
         except ValueError as error:
-            self.problems.append(Problem("InvalidCertificate", str(error)))
+            if issued and name and self._caches[SECRETS].get(self.key.namespace, name) is None:
+                self.problems.append(Problem(ISSUING, f"waiting for Secret {name} to be issued"))
+            else:
+                self.problems.append(Problem("InvalidCertificate", str(error)))
             return None
 
 

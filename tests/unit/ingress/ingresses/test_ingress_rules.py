@@ -6,6 +6,7 @@ from tests.support.ingresses import answer, ingress, secured, translated
 
 from navarch.ingress.ingresses.annotations import PARSERS
 from navarch.ingress.ingresses.translate import Translation
+from navarch.ingress.issuer import ISSUE
 from navarch.machinery.types import Obj
 
 
@@ -124,3 +125,12 @@ def test_rare_values_that_nginx_takes() -> None:
 def test_the_regular_expressions_of_an_ingress_share_a_budget() -> None:
     made = translated(ingress(use_regex="true") | {"spec": many("a", "h{}.test/a{{900}}|/b", 60)["spec"]})
     assert (answer(made, "h0.test/b"), answer(made, "h59.test/b"), told(made)[0]) == ("web", 404, "a InvalidPath")
+
+
+@pytest.mark.parametrize(
+    ("secret", "issue", "said"), [("new", "true", "Issuing"), ("new", "", "not found"), ("", "true", "no secretName")]
+)
+def test_an_ingress_is_told_why_it_has_no_certificate(secret: str, issue: str, said: str) -> None:
+    asking = secured(ingress(), secret)
+    asking["metadata"]["annotations"][ISSUE] = issue
+    assert said in str(translated(asking).problems())
