@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import hashlib
+import re
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
 from typing import NamedTuple
 
 from navarch.client.interface import Resource
@@ -16,12 +18,13 @@ from navarch.ingress.ingresses.hosts import Host
 from navarch.ingress.ingresses.policies import keeps_out
 from navarch.ingress.ingresses.reading import ISSUING, paths_of
 from navarch.ingress.ingresses.translate import Translation, translate
-from navarch.ingress.model import ANY_HOST, CLASS, Cors, Forward, Redirect, Respond, Rule
+from navarch.ingress.model import ANY_HOST, CLASS, Cors, Forward, PathMatch, PathRewrite, Redirect, Respond, Rule
 from navarch.machinery.types import Key, Obj, key_of
 
 MAX_RULES, MAX_LISTENERS = 16, 64
 _PATH_TYPES = {"exact": "Exact", "prefix": "PathPrefix", "regex": "RegularExpression"}
 _NO_EQUIVALENT = ("limit-", "proxy-", "affinity", "session-cookie-", "backend-protocol")
+_PREFIX_AND_REST = re.compile(r"((?:/[\w-]+)+)" + re.escape("(/|$)(.*)") + "|" + re.escape("/()(.*)"), re.ASCII)
 
 
 class Converted(NamedTuple):
@@ -90,14 +93,28 @@ def _losses(made: Translation) -> Iterator[str]:
             yield f"{name}: now also takes names of more labels, and paths that a more specific host leaves"
         if host.securing and not host.securing.secret_names[name]:
             yield f"{name}: there is no HTTPS without a secretName"
-        types = [rule.match.path.type for rule in host.secure.rules]
+        rules = tuple(map(_without_groups, host.secure.rules))
+        if rules != host.secure.rules:
+            yield f"{name}: upper and lower case now differ in the prefixes that are cut off"
+        types = [rule.match.path.type for rule in rules]
         if "prefix" in types and "regex" in types[types.index("prefix") :]:
             yield f"{name}: regular expressions now come before longer prefixes"
-        for rule in host.secure.rules:
+        for rule in rules:
             if why := _obstacle(rule):
                 yield f"{rule.source.namespace}/{rule.source.name}: {rule.source.section} of {name} answers 500: {why}"
     if len(_secure_hosts(made)) >= MAX_LISTENERS:
         yield f"a Gateway takes {MAX_LISTENERS} listeners: move the others to ListenerSets"
+
+
+def _without_groups(rule: Rule) -> Rule:
+    """Turns the usual way to cut off a prefix, `/api(/|$)(.*)` to `/$2`, into a rewrite of that prefix."""
+    found, action = _PREFIX_AND_REST.fullmatch(rule.source.section), rule.action
+    if not found or not isinstance(action, Forward) or action.path != PathRewrite("regex", r"/\2"):
+        return rule
+    if rule.access and keeps_out(rule.access):  # it must go on closing all that it matched
+        return rule
+    match = replace(rule.match, path=PathMatch("prefix", found[1] or "/"))
+    return replace(rule, match=match, action=replace(action, path=PathRewrite("prefix", "/")))
 
 
 def _obstacle(rule: Rule) -> str:
@@ -144,7 +161,7 @@ def _routes(gateway: Key, host: Host, secure_hosts: dict[str, Key]) -> Iterator[
     for port, virtual_host in parts:
         by_namespace = defaultdict[str, list[Rule]](list)
         for rule in virtual_host.rules:
-            by_namespace[rule.source.namespace].append(rule)
+            by_namespace[rule.source.namespace].append(_without_groups(rule))
         digest = hashlib.sha256(f"{name} {port}".encode()).hexdigest()[:6]
         spec = _given(parentRefs=[gateway._asdict() | port], hostnames=name != ANY_HOST and [name])
         for namespace, rules in by_namespace.items():
@@ -173,6 +190,8 @@ def _rule(rule: Rule) -> Obj:
 
 def _filters(rule: Rule, action: Forward | Redirect) -> Iterator[Obj]:
     path = action.path and {"type": "ReplaceFullPath", "replaceFullPath": action.path.value}
+    if action.path and action.path.type == "prefix":
+        path = {"type": "ReplacePrefixMatch", "replacePrefixMatch": action.path.value}
     target = _given(hostname=action.host.partition(":")[0], path=path)
     if isinstance(action, Redirect):
         target |= _given(scheme=action.scheme, port=action.port, statusCode=action.status)

@@ -10,6 +10,7 @@ from tests.support.ingresses import OTHER, answer, ingress, secured, translated
 
 from navarch.cli.ingress import command
 from navarch.ingress.gateway.translate import Translation, translate
+from navarch.ingress.model import PathRewrite
 from navarch.machinery.types import Obj
 
 
@@ -57,3 +58,15 @@ def test_a_retired_form_is_converted() -> None:
     old["spec"]["rules"][0]["http"]["paths"] = [{"path": "/a", "backend": {"serviceName": "web", "servicePort": 80}}]
     new, _ = converted(old)
     assert (answer(new, "app.test/a"), answer(new)) == ("web", 404)
+
+
+def test_the_usual_way_to_cut_off_a_prefix_is_converted() -> None:
+    new, _ = converted(
+        ingress("a", "app.test/()(.*)", rewrite_target="/$2"),
+        ingress("b", "app.test/api(/|$)(.*)", "other", rewrite_target="/$2"),
+        ingress("c", "app.test/admin(/|$)(.*)", rewrite_target="/$2", whitelist_source_range="10.0.0.1"),
+        ingress("d", "app.test/odd(/|$)(.*)", rewrite_target="/$2/x"),
+    )
+    answers = [answer(new, f"app.test/{path}") for path in ("api", "api/x", "apix", "ADMIN/x", "odd")]
+    assert answers == ["other", "other", "web", 500, 500]
+    assert gateways.rule_for(new, path="/api/x").action.path == PathRewrite("prefix", "/")
