@@ -282,6 +282,8 @@ class Listener:
     transport: Literal["tcp", "tls", "udp"] = "tcp"
     servers: tuple[Server, ...]
     http3: bool = False
+    keep_escaped_slashes: bool = False
+    """Whether `%2F` and `%5C` in a path are ordinary text. Otherwise the client is redirected to real slashes."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

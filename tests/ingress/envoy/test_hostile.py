@@ -5,7 +5,7 @@ from dataclasses import replace
 
 import pytest
 from tests.support.harness import wait_for
-from tests.support.proxy_models import forward, rule, upstream
+from tests.support.proxy_models import forward, listener, rule, server, table, upstream
 from tests.support.proxy_traffic import Echo, Site
 
 from navarch.ingress.model import (
@@ -36,6 +36,12 @@ def test_no_spelling_of_a_path_gets_around_its_rule(site: Site, blue: Echo) -> N
     )
     assert [path for path in spellings if site.ask(path).status not in (307, 400, 403)] == []
     assert blue.paths == []
+
+
+def test_escaped_slashes_reach_the_backend_where_that_is_asked_for(site: Site, blue: Echo) -> None:
+    site.envoy.serve(listener(site.port, server(table(rule(forward(blue.upstream)))), keep_escaped_slashes=True))
+    assert site.ask("/queues/%2F/a").status == 200
+    assert blue.paths == ["/queues/%2F/a"]
 
 
 def test_what_a_client_says_of_itself_is_dropped(site: Site, blue: Echo) -> None:

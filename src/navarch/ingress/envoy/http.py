@@ -5,6 +5,8 @@ from __future__ import annotations
 from navarch.ingress.envoy.filters import http_filters, websocket_filters
 from navarch.ingress.envoy.logs import request_log
 from navarch.ingress.envoy.messages import ADS, HTTP2_WINDOWS, extension, set_header
+from navarch.ingress.envoy.routes import table_name
+from navarch.ingress.model import Listener, RouteTable
 from navarch.machinery.types import Obj
 
 _FORWARDING_HEADERS = extension(
@@ -33,7 +35,6 @@ _SETTINGS: Obj = {
     # A backend sees the path that was matched, and cannot read it in another way.
     "normalize_path": True,
     "merge_slashes": True,
-    "path_with_escaped_slashes_action": "UNESCAPE_AND_REDIRECT",
     "strip_trailing_host_dot": True,
     # Slow and greedy clients are cut off.
     "request_headers_timeout": "10s",
@@ -55,13 +56,14 @@ _SETTINGS: Obj = {
 }
 
 
-def connection_manager(table_name: str, scheme: str, *, quic: bool = False) -> Obj:
+def connection_manager(listener: Listener, table: RouteTable, scheme: str, *, quic: bool = False) -> Obj:
     return extension(
         "envoy.filters.network.http_connection_manager",
         "filters.network.http_connection_manager.v3.HttpConnectionManager",
         stat_prefix=f"ingress_{scheme}",
         codec_type="HTTP3" if quic else "AUTO",
-        rds={"route_config_name": table_name, "config_source": ADS},
+        rds={"route_config_name": table_name(listener.port, table), "config_source": ADS},
         scheme_header_transformation={"scheme_to_overwrite": scheme},
+        path_with_escaped_slashes_action="KEEP_UNCHANGED" if listener.keep_escaped_slashes else "UNESCAPE_AND_REDIRECT",
         **_SETTINGS,
     )

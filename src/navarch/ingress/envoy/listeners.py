@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from navarch.ingress.envoy.http import connection_manager
 from navarch.ingress.envoy.messages import BUFFER_BYTES, extension, present, socket_address
-from navarch.ingress.envoy.routes import table_name
 from navarch.ingress.envoy.streams import UDP_SOCKET, tcp_proxy, udp_proxy
 from navarch.ingress.envoy.tls import frontend_socket, quic_socket
 from navarch.ingress.model import ANY_HOST, Listener, RouteTable, Server, Stream
@@ -22,7 +21,7 @@ def tcp_chain(listener: Listener, server: Server) -> Obj:
     chain = _chain(listener, server)
     if isinstance(server.handler, RouteTable):
         scheme = "https" if server.tls else "http"
-        chain["filters"] = [connection_manager(table_name(listener.port, server.handler), scheme)]
+        chain["filters"] = [connection_manager(listener, server.handler, scheme)]
         protocols = ["h2", "http/1.1"]
     else:
         chain["filters"] = [tcp_proxy(server.handler)]
@@ -38,7 +37,7 @@ def quic_chain(listener: Listener, server: Server) -> Obj | None:
     if not server.tls or server.tls.client_authorities or not isinstance(server.handler, RouteTable):
         return None
     return _chain(listener, server) | {
-        "filters": [connection_manager(table_name(listener.port, server.handler), "https", quic=True)],
+        "filters": [connection_manager(listener, server.handler, "https", quic=True)],
         "transport_socket": quic_socket(chain_name(listener.port, server), server.tls),
     }
 

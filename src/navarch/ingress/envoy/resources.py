@@ -110,7 +110,15 @@ class _Translation:
     def _add_server(self, listener: Listener, server: Server, last: _Translation, *, http3: bool) -> _Chains:
         handler = server.handler
         target = handler.name if isinstance(handler, RouteTable) else handler
-        key = (listener.port, listener.transport, http3, server.server_name, server.tls, target)
+        key = (
+            listener.port,
+            listener.transport,
+            listener.keep_escaped_slashes,
+            http3,
+            server.server_name,
+            server.tls,
+            target,
+        )
         chains = self._chains[key] = last._chains.get(key) or _chains(listener, server, http3=http3)
         self._add_secrets(chains.secrets, last)
         if isinstance(handler, Stream):

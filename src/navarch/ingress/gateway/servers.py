@@ -14,6 +14,7 @@ from navarch.ingress.gateway.listeners import Section
 from navarch.ingress.gateway.placement import Placement
 from navarch.ingress.gateway.routes import Route
 from navarch.ingress.model import ANY_HOST, Listener, Respond, RouteTable, Rule, Server, Source, Stream, VirtualHost
+from navarch.ingress.options import Options
 
 Hosts = dict[Source, dict[str, VirtualHost]]
 """By listener and name, with those that a more specific listener hides."""
@@ -56,13 +57,14 @@ class Assembly:
         self._placement = placement
         self._last = last
 
-    def listener(self, sections: Sequence[Section], *, http3: bool) -> Listener:
+    def listener(self, sections: Sequence[Section], options: Options) -> Listener:
         """A port of which nothing can be served has no servers, but stays, and so the Gateway keeps its address."""
         first = sections[0]
         served = {each.hostname: each for each in sections if each.served}
         if served and first.protocol == "HTTP":
             hosts = tuple(host for each in served.values() for host in self._virtual_hosts(each, served))
-            return Listener(port=first.port, servers=(Server(source=first.source, handler=RouteTable("http", hosts)),))
+            server = Server(source=first.source, handler=RouteTable("http", hosts))
+            return Listener(port=first.port, servers=(server,), keep_escaped_slashes=options.keep_escaped_slashes)
         servers: list[Server] = []
         for each in served.values():
             servers += [self._https(each, served)] if each.protocol == "HTTPS" else self._streams(each, served)
@@ -70,7 +72,8 @@ class Assembly:
             port=first.port,
             transport="tls" if first.encrypted else "udp" if first.protocol == "UDP" else "tcp",
             servers=tuple(servers),
-            http3=http3 and any(each.protocol == "HTTPS" for each in sections),
+            http3=options.http3 and any(each.protocol == "HTTPS" for each in sections),
+            keep_escaped_slashes=options.keep_escaped_slashes,
         )
 
     def _https(self, section: Section, served: Mapping[str, Section]) -> Server:

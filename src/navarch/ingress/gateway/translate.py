@@ -7,7 +7,6 @@ from collections.abc import Collection
 from collections.abc import Set as AbstractSet
 from dataclasses import dataclass
 
-from navarch.api.objects import annotations_of
 from navarch.controlloop.plan import Caches
 from navarch.ingress.gateway.attachment import class_of, takes
 from navarch.ingress.gateway.classes import NO_PARAMETERS
@@ -18,9 +17,8 @@ from navarch.ingress.gateway.references import Read, Reader, Ref, ref_of
 from navarch.ingress.gateway.servers import Assembly, Hosts
 from navarch.ingress.gateway.tls import certificate
 from navarch.ingress.model import Certificate, Listener
+from navarch.ingress.options import options_of
 from navarch.machinery.types import Obj
-
-HTTP3 = "navarch.io/http3"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -57,9 +55,8 @@ def translate(
         if not refused and not section.refused:
             ports[section.socket].append(section)
     assembly = Assembly(placement, last.hosts if last else {})
-    http3 = annotations_of(gateway).get(HTTP3) == "true"
     return Translation(
-        listeners=tuple(assembly.listener(ports[socket], http3=http3) for socket in sorted(ports)),
+        listeners=tuple(assembly.listener(ports[socket], options_of(gateway)) for socket in sorted(ports)),
         sections=sections,
         refused=refused,
         unresolved=unresolved,

@@ -10,11 +10,11 @@ from navarch.client.resources import INGRESS_CLASSES, INGRESSES, SECRETS, SERVIC
 from navarch.controlloop.plan import Action, Caches, Controller, Plan, RecordEvent, Run, Update, Watch
 from navarch.ingress.gateway.controller import PUBLISH_PAUSE, WRITE_PAUSE, Deployer
 from navarch.ingress.gateway.fields import Problem, entries, part
-from navarch.ingress.gateway.translate import HTTP3
 from navarch.ingress.ingresses.annotations import PREFIX
 from navarch.ingress.ingresses.reading import ISSUING, paths_of
 from navarch.ingress.ingresses.translate import Translation, translate
 from navarch.ingress.model import CONTROLLER, Proxies, Proxy
+from navarch.ingress.options import options_of
 from navarch.machinery.types import Key, Obj, key_of
 
 MAX_EVENTS = 10
@@ -73,8 +73,7 @@ class Publisher:
         if found is None:
             return None
         last = self._last[key].translation if key in self._last else None
-        http3 = annotations_of(found).get(HTTP3) == "true"
-        made = translate(key.name, ingresses_of(found, caches), caches, last, http3=http3)
+        made = translate(key.name, ingresses_of(found, caches), caches, last, options_of(found))
         proxy = Proxy(key=self._deployer.proxy_key(found), listeners=made.listeners) if made.readings else None
         return Translated(key, made, proxy)
 

@@ -12,6 +12,7 @@ from navarch.ingress.gateway.fields import Problem
 from navarch.ingress.ingresses.hosts import Host, merge
 from navarch.ingress.ingresses.reading import Reading
 from navarch.ingress.model import ANY_HOST, Access, Listener, RouteTable, Rule, Server, Source, VirtualHost
+from navarch.ingress.options import Options
 from navarch.machinery.types import Key, Obj, key_of
 
 MAX_COPIED_RULES = 10_000
@@ -44,7 +45,11 @@ class Translation:
 
 
 def translate(
-    class_name: str, ingresses: Iterable[Obj], caches: Caches, last: Translation | None = None, *, http3: bool = False
+    class_name: str,
+    ingresses: Iterable[Obj],
+    caches: Caches,
+    last: Translation | None = None,
+    options: Options = Options(),
 ) -> Translation:
     """What has not changed since `last` is kept."""
     last = last or Translation()
@@ -64,13 +69,17 @@ def translate(
     copying = _copying(hosts)
     plain = _table("http", {name: each.plain for name, each in hosts.items()}, copying, has_default=has_default)
     secure = _table("https", {name: each.secure for name, each in hosts.items()}, copying, has_default=has_default)
-    listeners = [Listener(port=80, servers=(Server(source=Source("IngressClass", "", class_name), handler=plain),))]
+    keep = options.keep_escaped_slashes
+    plain_server = Server(source=Source("IngressClass", "", class_name), handler=plain)
+    listeners = [Listener(port=80, servers=(plain_server,), keep_escaped_slashes=keep)]
     if servers := tuple(
         Server(source=each.tls[0], server_name=name, tls=each.tls[1], handler=secure)
         for name, each in hosts.items()
         if each.tls
     ):
-        listeners.append(Listener(port=443, transport="tls", servers=servers, http3=http3))
+        listeners.append(
+            Listener(port=443, transport="tls", servers=servers, http3=options.http3, keep_escaped_slashes=keep)
+        )
     return Translation(tuple(listeners), readings, hosts)
 
 

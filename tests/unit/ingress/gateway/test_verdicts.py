@@ -153,3 +153,10 @@ def test_many_hosts_take_only_the_oldest_of_many_wildcard_rules_and_the_listener
         assert complaints(status["listeners"][0]["conditions"]) == said
         assert [code(rule_for(translation, "h0.test", path=f"/{name}")) for name in "abc"] == answers
         assert code(rule_for(translation, "other.test", path="/c")) == 200
+
+
+def test_escaped_slashes_are_kept_only_by_annotation() -> None:
+    front = gateway(listener(), https())
+    assert [each.keep_escaped_slashes for each in translated(front).listeners] == [False, False]
+    front["metadata"]["annotations"] = {"navarch.io/keep-escaped-slashes": "true"}
+    assert [each.keep_escaped_slashes for each in translated(front).listeners] == [True, True]
