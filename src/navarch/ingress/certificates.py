@@ -22,6 +22,14 @@ from navarch.machinery.types import Obj, key_of
 
 MAX_ENCODED_BYTES = 128 * 1024
 """Of a chain and its key, in base64. Envoy keeps a copy for each host."""
+_MALFORMED = (
+    ValueError,
+    TypeError,
+    KeyError,
+    x509.InvalidVersion,
+    x509.DuplicateExtension,
+    x509.UnsupportedGeneralNameType,
+)
 _CURVES = ("secp256r1", "secp384r1", "secp521r1")
 
 
@@ -34,14 +42,33 @@ def read_certificate(secret: Obj) -> Certificate:
         raise ValueError(f"Secret {key_of(secret)}: {error}") from None
 
 
-@lru_cache(maxsize=256)
 def read_authorities(text: str) -> str:
     """Returns the certificates in a text, as PEM. Raises ValueError where there is none, or a broken one."""
+    if pem := _rewritten(text):
+        return pem
+    raise ValueError("the certificates are missing, malformed, or not valid PEM")
+
+
+@lru_cache(maxsize=256)
+def _rewritten(text: str) -> str:
+    """Returns "" for a broken text, since the cache would not keep an error."""
     try:
         certificates = x509.load_pem_x509_certificates(text.encode())
-    except (ValueError, x509.InvalidVersion):
-        raise ValueError("the certificates are missing, or not valid PEM") from None
-    return "".join(each.public_bytes(Encoding.PEM).decode() for each in certificates)
+        pem = "".join(each.public_bytes(Encoding.PEM).decode() for each in certificates)
+        return pem if all(map(_is_well_formed, certificates)) else ""
+    except _MALFORMED:
+        return ""
+
+
+def _is_well_formed(certificate: x509.Certificate) -> bool:
+    """Checks what Envoy is stricter about: times and noncharacters in names, and extensions in version 1."""
+    attributes = [*certificate.subject, *certificate.issuer]
+    if any(each._type.name.endswith("Time") for each in attributes):  # pyright: ignore[reportPrivateUsage]
+        return False
+    names = "".join(str(each.value) for each in attributes)
+    if any(0xFDD0 <= code <= 0xFDEF or code & 0xFFFF >= 0xFFFE for code in map(ord, names)):
+        return False
+    return certificate.version is x509.Version.v3 or not certificate.extensions
 
 
 @lru_cache(maxsize=4096)
@@ -59,12 +86,10 @@ def _chain_problem(chain: str) -> str:
     """Says why Envoy would refuse a chain whose key is good."""
     certificates = x509.load_pem_x509_certificates(chain.encode())
     leaf, key = certificates[0], certificates[0].public_key()
-    try:  # Names and extensions are parsed only when they are asked for.
-        for each in certificates:
-            _ = each.subject, each.issuer
+    try:
         values = {type(each.value): each.value for each in leaf.extensions}
-    except (ValueError, TypeError, KeyError, x509.DuplicateExtension, x509.UnsupportedGeneralNameType):
-        return "a certificate has a malformed name or extension"
+    except _MALFORMED:
+        return "a certificate has a malformed extension"
     if key.public_bytes(Encoding.DER, PublicFormat.SubjectPublicKeyInfo) not in leaf.tbs_certificate_bytes:
         return "the certificate has its key in an unusual form, such as RSA-PSS or a curve without a name"
     common_names = leaf.subject.get_attributes_for_oid(x509.NameOID.COMMON_NAME)

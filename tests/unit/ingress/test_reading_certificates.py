@@ -1,5 +1,6 @@
 """Only key pairs that Envoy takes get into the model."""
 
+import ssl
 from datetime import UTC, datetime
 from typing import Any
 
@@ -10,7 +11,7 @@ from cryptography.hazmat.primitives.hashes import SHA256
 from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat
 from tests.support.gateways import AUTHORITY, secret
 
-from navarch.ingress.certificates import read_certificate
+from navarch.ingress.certificates import read_authorities, read_certificate
 
 CHAIN, KEY = AUTHORITY.server("app", ["app.test"], [])
 
@@ -50,3 +51,10 @@ def test_a_certificate_that_is_of_no_use(subject: str, extension: x509.Extension
     chain = draft.sign(key, SHA256()).public_bytes(Encoding.PEM)
     with pytest.raises(ValueError, match=said):
         read_certificate(secret(chain, key.private_bytes(Encoding.PEM, PrivateFormat.PKCS8, NoEncryption())))
+
+
+@pytest.mark.parametrize("name", [b"\x0c\x04our\xff", b"\x17\x04ours", b"\x1e\x04\x00a\xff\xfe"])
+def test_an_authority_with_a_malformed_name(name: bytes) -> None:
+    broken = ssl.PEM_cert_to_DER_cert(AUTHORITY.pem.decode()).replace(b"\x0c\x04ours", name)
+    with pytest.raises(ValueError, match="malformed"):
+        read_authorities(ssl.DER_cert_to_PEM_cert(broken))
