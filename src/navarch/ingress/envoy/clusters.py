@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import hashlib
+from dataclasses import replace
+from functools import lru_cache
 
 from navarch.ingress.envoy.endpoints import assignment
 from navarch.ingress.envoy.messages import ADS, BUFFER_BYTES, HTTP2_WINDOWS, cidr_range, duration, extension, typed
@@ -25,7 +27,15 @@ def cluster_name(upstream: Upstream | None) -> str:
     """Names the port of the Service and the way to talk to it. A renewed client certificate leaves the name as it is."""
     if upstream is None:
         return NO_CLUSTER
+    if (tls := upstream.tls) and tls.authorities:
+        upstream = replace(upstream, tls=replace(tls, authorities=_digest(tls.authorities)))
     return f"{upstream.service}/{upstream.port}/{hashlib.sha256(repr(upstream).encode()).hexdigest()[:16]}"
+
+
+@lru_cache(maxsize=64)
+def _digest(authorities: str) -> str:
+    """Stands for a bundle, which is too long to be hashed again for each rule."""
+    return hashlib.sha256(authorities.encode()).hexdigest()
 
 
 def cluster(upstream: Upstream) -> Obj:

@@ -171,7 +171,7 @@ routes:
         route:
           weighted_clusters:
             clusters:
-            - {name: shop/api/443/fa1ab17d497ec703, weight: 1}
+            - {name: shop/api/443/b6ac85f115c7cb40, weight: 1}
             - {name: invalid-backend, weight: 1}
           cluster_not_found_response_code: INTERNAL_SERVER_ERROR
           timeout: 0s
@@ -191,8 +191,8 @@ routes:
       append_action: OVERWRITE_IF_EXISTS_OR_ADD
     response_headers_to_remove: [x-envoy-upstream-service-time]
 clusters:
-  shop/api/443/fa1ab17d497ec703:
-    name: shop/api/443/fa1ab17d497ec703
+  shop/api/443/b6ac85f115c7cb40:
+    name: shop/api/443/b6ac85f115c7cb40
     alt_stat_name: shop_api_443
     connect_timeout: 5s
     per_connection_buffer_limit_bytes: 32768
@@ -224,7 +224,7 @@ clusters:
           tls_params: {tls_minimum_protocol_version: TLSv1_2, tls_maximum_protocol_version: TLSv1_3}
           alpn_protocols: [h2]
           validation_context_sds_secret_config:
-            name: validation/shop/api/443/fa1ab17d497ec703
+            name: validation/shop/api/443/b6ac85f115c7cb40
             sds_config:
               ads: {}
         sni: api
@@ -246,8 +246,8 @@ secrets:
     tls_certificate:
       certificate_chain: {inline_string: CHAIN}
       private_key: {inline_string: KEY}
-  validation/shop/api/443/fa1ab17d497ec703:
-    name: validation/shop/api/443/fa1ab17d497ec703
+  validation/shop/api/443/b6ac85f115c7cb40:
+    name: validation/shop/api/443/b6ac85f115c7cb40
     validation_context:
       trusted_ca: {inline_string: CA}
       match_typed_subject_alt_names:
