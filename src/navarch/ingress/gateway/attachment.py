@@ -65,6 +65,8 @@ def attach(reader: Reader, route: Route, reference: Obj, sections: Sequence[Sect
         for name in route.hostnames
         if covers(each.hostname, name) or covers(name, each.hostname)
     ]
+    if len(set(places)) * route.cost > route.budget:
+        return Problem("UnsupportedValue", "the route is too large for so many host names and listeners: split it")
     return route.refused or places or Problem("NoMatchingListenerHostname", "no listener has a host name of the route")
 
 

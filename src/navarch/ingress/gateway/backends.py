@@ -7,7 +7,7 @@ from typing import Literal
 
 from navarch.ingress.gateway.fields import MALFORMED, Problem, Refused, number, port_number, problem_of
 from navarch.ingress.gateway.references import Reader, Ref, target_of
-from navarch.ingress.gateway.tls import read_policy, winning_policy
+from navarch.ingress.gateway.tls import MAX_AUTHORITY_BYTES, read_policy, winning_policy
 from navarch.ingress.model import Certificate, Upstream
 from navarch.ingress.upstreams import upstream
 from navarch.machinery.types import Obj
@@ -19,6 +19,8 @@ _PROTOCOLS: dict[str, Literal["http", "http2", "tcp", "udp"]] = {
     "TCPRoute": "tcp",
     "UDPRoute": "udp",
 }
+MAX_TRUSTED_BYTES = 16 * MAX_AUTHORITY_BYTES
+"""The authorities of all backends of one route. Envoy keeps a copy for each port of a Service."""
 
 
 def weight_of(reference: Obj) -> int:
@@ -33,6 +35,8 @@ class Resolver:
         self.problems: list[Problem] = []
         self._reader = reader
         self._client_certificate = client_certificate
+        self._known: dict[Upstream, Upstream | None] = {}
+        self._trusted_bytes = 0
 
     def resolve(self, reference: Obj, *, policies: bool = True) -> Upstream | None:
         """Returns None for a backend that must get nothing: one whose policy is broken is never reached in the clear."""
@@ -42,7 +46,11 @@ class Resolver:
         except MALFORMED as error:
             self.problems.append(problem_of(error, "BackendNotFound"))
             return None
-        return self._secured(found, target) if policies else found
+        if not policies:
+            return found
+        if found not in self._known:
+            self._known[found] = self._secured(found, target)
+        return self._known[found]
 
     def _upstream(self, target: Ref, reference: Obj) -> Upstream:
         if target.kind != "Service":
@@ -57,5 +65,9 @@ class Resolver:
         policy = winning_policy(self._reader, service, plain.port_name) or winning_policy(self._reader, service, "")
         if policy is None:
             return plain
+        if self._trusted_bytes >= MAX_TRUSTED_BYTES:
+            self.problems.append(Problem("UnsupportedValue", "the backends have too many CA certificates together"))
+            return None
         tls = read_policy(self._reader, policy).tls
+        self._trusted_bytes += len(tls.authorities) if tls else 0
         return replace(plain, tls=replace(tls, client_certificate=self._client_certificate)) if tls else None

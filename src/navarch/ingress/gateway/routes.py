@@ -6,7 +6,8 @@ from dataclasses import dataclass, replace
 from typing import NamedTuple
 
 from navarch.ingress.gateway.backends import Resolver, weight_of
-from navarch.ingress.gateway.fields import MALFORMED, Problem, hostname, listed, problem_of, seniority
+from navarch.ingress.gateway.costs import MAX_COST, cost_of
+from navarch.ingress.gateway.fields import MALFORMED, Problem, entries, hostname, listed, problem_of, seniority
 from navarch.ingress.gateway.filters import failure, read_rule
 from navarch.ingress.gateway.matches import Rank, grpc_match, http_match
 from navarch.ingress.gateway.references import Reader, Ref, ref_of
@@ -27,6 +28,10 @@ class Route:
     seniority: tuple[str, str]
     hostnames: tuple[str, ...] = (ANY_HOST,)
     rules: tuple[Ranked, ...] = ()
+    cost: int = 0
+    """Of one copy, in plain rules."""
+    budget: int = MAX_COST
+    """What the copies may cost at each of its parentRefs."""
     stream: Stream | None = None
     terminated_stream: Stream | None = None
     """For a listener that ends TLS: BackendTLSPolicies apply to it."""
@@ -43,6 +48,7 @@ def read_route(reader: Reader, kind: str, obj: Obj, client_certificate: Certific
         rules = listed(obj["spec"], "rules", 16) or [{}]
         if hostnames := listed(obj["spec"], "hostnames", 1024):
             route = replace(route, hostnames=tuple(hostname(each, wildcard=True) for each in hostnames))
+        route = replace(route, cost=cost_of(obj), budget=MAX_COST // max(len(entries(obj, "spec", "parentRefs")), 1))
         if kind in ("HTTPRoute", "GRPCRoute"):
             route = _with_rules(route, rules, resolver)
         else:

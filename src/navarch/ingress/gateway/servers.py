@@ -22,7 +22,7 @@ Hosts = dict[Source, dict[str, VirtualHost]]
 MAX_COPIES = 32_768
 """Rules of wider host names are copied into each host. The hosts of a listener share so many copies."""
 MIN_SHARE = 128
-"""As many rules as one route can have."""
+"""As many plain rules as one route can have."""
 
 _MISDIRECTED = Respond(421, "the host belongs to another listener than the connection's server name does")
 
@@ -42,7 +42,7 @@ def share(hosts: int) -> int:
 
 def crowded_hosts(routes: Mapping[str, list[Route]]) -> list[str]:
     """Returns the hosts of a listener that are covered by more rules than they take."""
-    sizes = {name: sum(len(each.rules) for each in routes[name]) for name in routes if name.startswith("*")}
+    sizes = {name: sum(each.cost for each in routes[name]) for name in routes if name.startswith("*")}
     most = share(len(routes))
     if sum(sizes.values()) <= most:
         return []
@@ -125,9 +125,9 @@ def _names(section: Section, routed: Mapping[str, object], served: Mapping[str, 
 
 
 def _oldest(tiers: list[list[Route]], most: int) -> list[list[Route]]:
-    """Leaves out the youngest routes, until the others have `most` rules or fewer."""
-    by_age = sorted({each for tier in tiers for each in tier}, key=attrgetter("seniority", "ref"))
-    totals = accumulate(len(each.rules) for each in by_age)
+    """Leaves out routes that cost more than `most` alone, and then the youngest, until the others fit."""
+    by_age = sorted({each for tier in tiers for each in tier if each.cost <= most}, key=attrgetter("seniority", "ref"))
+    totals = accumulate(each.cost for each in by_age)
     kept = {each for each, total in zip(by_age, totals, strict=True) if total <= most}
     return [[each for each in tier if each in kept] for tier in tiers]
 

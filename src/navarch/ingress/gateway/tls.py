@@ -21,6 +21,8 @@ from navarch.ingress.gateway.references import Reader, Ref, local_target, ref_of
 from navarch.ingress.model import BackendTls, Certificate
 from navarch.machinery.types import Obj
 
+MAX_AUTHORITY_BYTES = 512 * 1024
+"""Of one list of references: twice what the public authorities need."""
 NO_AUTHORITY = Problem("NoValidCACertificate", "none of the caCertificateRefs is valid")
 
 
@@ -39,13 +41,17 @@ def certificate(reader: Reader, source: Ref, reference: Obj) -> Certificate:
 
 def authorities(reader: Reader, source: Ref, targets: list[Ref], wrong_kind: str) -> tuple[str, Problem | None]:
     """Returns the PEM of the valid references, and what is wrong with the first of the others."""
-    found, problem = "", None
+    found, problem, room = "", None, MAX_AUTHORITY_BYTES
     for target in targets:
         if target.kind != "ConfigMap":
             problem = problem or Problem(wrong_kind, f"{target} is not a ConfigMap")
             continue
         try:
-            found += read_authorities(part(reader.follow(source, target), "data").get("ca.crt", ""))
+            pem = part(reader.follow(source, target), "data").get("ca.crt", "")
+            if len(pem) > room:
+                raise ValueError(f"with {target}, the certificates are longer than {MAX_AUTHORITY_BYTES} bytes")
+            room -= len(pem)
+            found += read_authorities(pem)
         except ValueError as error:
             problem = problem or problem_of(error, "InvalidCACertificateRef")
     return found, problem
