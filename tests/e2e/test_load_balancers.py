@@ -16,6 +16,7 @@ from tests.support.hosts import Host
 
 from navarch.cloud.balanced import ingress_ips
 from navarch.cloud.nocloud.election import holder
+from navarch.cluster.local_nodes import cable
 
 OWN, NEIGHBOUR = [NODE_ADDRESS, NODE_ADDRESS_6], [GATEWAY, GATEWAY_6]
 
@@ -137,12 +138,10 @@ def test_a_pool_is_announced_and_moves_until_it_is_switched_off(course: Cluster,
         wait_for("the others have heard it", lambda: echo_replies(node) >= before + 8)
         with client.entered():
             visit(moving, 83)
-            node.run(
-                "nft",
-                "add table inet cut; add chain inet cut c { type filter hook prerouting priority -400; policy drop; }",
-            )
+        run("ip", "link", "set", cable(last.layout), "nomaster")  # a packet filter would let its ARP through
+        with client.entered():
             visit(moving, 83)
-            node.run("nft", "delete table inet cut")
+        run("ip", "link", "set", cable(last.layout), "master", course.config.layout.link_bridge)
     assert "NodeNotReady" not in course.kubectl("get", "events").stdout  # silence was enough
 
     course.up("--load-balancer-pool", "off")
