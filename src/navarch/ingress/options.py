@@ -1,4 +1,4 @@
-"""What annotations of a Gateway, or of an IngressClass, turn on for its whole proxy."""
+"""Reads what annotations of a Gateway, or of an IngressClass, turn on for its whole proxy."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What our own CustomResourceDefinitions are written with: parts of schemas, columns, and the definition around them."""
+"""Builds our own CustomResourceDefinitions: parts of schemas, columns, and the definition around them."""
 
 from __future__ import annotations
 

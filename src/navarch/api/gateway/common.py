@@ -1,4 +1,4 @@
-"""What the kinds of Gateway API share: names, references, conditions, and the frame of their definitions."""
+"""Defines what the kinds of Gateway API share: names, references, conditions, and the frame of their definitions."""
 
 from __future__ import annotations
 

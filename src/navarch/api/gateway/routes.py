@@ -1,4 +1,4 @@
-"""What the kinds of routes share: parents, backends, and matches of headers."""
+"""Defines what the kinds of routes share: parents, backends, and matches of headers."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What a route costs, counted in plain rules.
+"""Counts what a route costs, in plain rules.
 
 Envoy gets a copy of a rule for each of its matches, host names and listeners, so a small object can make a huge table.
 """

@@ -1,4 +1,4 @@
-"""What a rule of an HTTPRoute or a GRPCRoute does with a request: its filters, backends, timeouts and retries."""
+"""Reads what a rule of an HTTPRoute or a GRPCRoute does with a request: its filters, backends, timeouts and retries."""
 
 from __future__ import annotations
 
