@@ -124,6 +124,7 @@ class Envoy:
             credentials=str(folder),
             admin_socket=str(folder / "admin"),
         )
+        self.program, self.settings = program, settings
         command = [program, *arguments(settings), "--concurrency", "1", "--drain-time-s", "0"]
         with (folder / "access.log").open("w") as out, (folder / "envoy.log").open("w") as errors:
             self.process = subprocess.Popen(command, stdout=out, stderr=errors)

@@ -8,12 +8,15 @@ from navarch.api.well_known import ENVOY_IMAGE
 from navarch.client.interface import Resource
 from navarch.client.resources import DAEMON_SETS, SERVICE_ACCOUNTS, SERVICES
 from navarch.ingress.envoy.bootstrap import AUDIENCE, METRICS_PATH, READY_PATH, Bootstrap, arguments
+from navarch.ingress.envoy.drain import drain_arguments
 from navarch.ingress.model import Proxy
 from navarch.machinery.types import Obj
 
 PROXY_LABEL = "navarch.io/proxy"
-DRAIN_SECONDS = 5
+LEAVING_SECONDS = 5
 """How long a pod goes on serving after it was taken out of its Service."""
+DRAIN_SECONDS = 60
+"""How long it then waits for connections to end."""
 NOBODY = 65534
 
 
@@ -73,7 +76,7 @@ def _pod_spec(account: str, bootstrap: Bootstrap) -> Obj:
         "ports": [{"name": "metrics", "containerPort": bootstrap.status_port}],
         "resources": {"requests": {"cpu": "10m", "memory": "32Mi"}},
         "readinessProbe": {"httpGet": ready, "periodSeconds": 1, "timeoutSeconds": 5},
-        "lifecycle": {"preStop": {"sleep": {"seconds": DRAIN_SECONDS}}},
+        "lifecycle": {"preStop": {"exec": {"command": ["envoy", *drain_arguments(bootstrap, LEAVING_SECONDS)]}}},
         "volumeMounts": [{"name": "xds", "mountPath": bootstrap.credentials, "readOnly": True}],
         "securityContext": {
             "allowPrivilegeEscalation": False,
@@ -88,6 +91,7 @@ def _pod_spec(account: str, bootstrap: Bootstrap) -> Obj:
     return {
         "serviceAccountName": account,
         "automountServiceAccountToken": False,
+        "terminationGracePeriodSeconds": LEAVING_SECONDS + DRAIN_SECONDS,
         "enableServiceLinks": False,
         "securityContext": {
             "runAsNonRoot": True,

@@ -2,7 +2,7 @@
 
 Its pod runs as the ServiceAccount that has the proxy's name, with one projected volume at `Bootstrap.credentials`: `ca.crt`
 of kube-root-ca.crt, and a `token` for `AUDIENCE`. Envoy writes no file. It ends at once on SIGTERM, so the pod needs a
-`preStop` sleep, in which it leaves its Service and finishes its requests.
+`preStop` hook, in which it leaves its Service and finishes its requests (`drain.py`).
 """
 
 from __future__ import annotations
