@@ -60,14 +60,19 @@ class Assembly:
     def listener(self, sections: Sequence[Section], options: Options) -> Listener:
         """A port of which nothing can be served has no servers, but stays, and so the Gateway keeps its address."""
         first = sections[0]
-        served = {each.hostname: each for each in sections if each.served}
-        if served and first.protocol == "HTTP":
-            hosts = tuple(host for each in served.values() for host in self._virtual_hosts(each, served))
+        claimed = {each.hostname: each for each in sections} if any(each.served for each in sections) else {}
+        if claimed and first.protocol == "HTTP":
+            hosts = tuple(host for each in claimed.values() for host in self._virtual_hosts(each, claimed))
             server = Server(source=first.source, handler=RouteTable("http", hosts))
             return Listener(port=first.port, servers=(server,), keep_escaped_slashes=options.keep_escaped_slashes)
         servers: list[Server] = []
-        for each in served.values():
-            servers += [self._https(each, served)] if each.protocol == "HTTPS" else self._streams(each, served)
+        for each in claimed.values():
+            if not each.served:  # its connections are closed, or a wider listener would get them
+                servers.append(Server(source=each.source, server_name=each.hostname, handler=Stream(each.source, ())))
+            elif each.protocol == "HTTPS":
+                servers.append(self._https(each, claimed))
+            else:
+                servers += self._streams(each, claimed)
         return Listener(
             port=first.port,
             transport="tls" if first.encrypted else "udp" if first.protocol == "UDP" else "tcp",
@@ -76,26 +81,26 @@ class Assembly:
             keep_escaped_slashes=options.keep_escaped_slashes,
         )
 
-    def _https(self, section: Section, served: Mapping[str, Section]) -> Server:
-        others = [name for name in served if name != section.hostname]
+    def _https(self, section: Section, claimed: Mapping[str, Section]) -> Server:
+        others = [name for name in claimed if name != section.hostname]
         if ANY_HOST in others:  # it stands for all but those that lie within this listener's name
             others = [name for name in others if name == ANY_HOST or section.hostname in widening(name)]
         misdirected = (Rule(source=section.source, action=_MISDIRECTED),)
-        hosts = (*self._virtual_hosts(section, served), *(VirtualHost(name, misdirected) for name in others))
+        hosts = (*self._virtual_hosts(section, claimed), *(VirtualHost(name, misdirected) for name in others))
         table = RouteTable("/".join(section.source), hosts)
         return Server(source=section.source, server_name=section.hostname, tls=section.tls, handler=table)
 
-    def _streams(self, section: Section, served: Mapping[str, Section]) -> list[Server]:
+    def _streams(self, section: Section, claimed: Mapping[str, Section]) -> list[Server]:
         servers: list[Server] = []
         routes = self._placement.by_host.get(section.source, {})
-        for name in _names(section, routes, served):
+        for name in _names(section, routes, claimed):
             oldest = min(routes.get(name, ()), key=attrgetter("seniority"), default=None)
             stream = oldest and (oldest.terminated_stream if section.terminates else oldest.stream)
             handler = stream or Stream(section.source, ())
             servers.append(Server(source=section.source, server_name=name, tls=section.tls, handler=handler))
         return servers
 
-    def _virtual_hosts(self, section: Section, served: Mapping[str, Section]) -> list[VirtualHost]:
+    def _virtual_hosts(self, section: Section, claimed: Mapping[str, Section]) -> list[VirtualHost]:
         routes = self._placement.by_host.get(section.source, {})
         hosts = self.hosts[section.source] = dict(self._last.get(section.source, {}))
         stale = self._placement.touched.get(section.source, set()) if hosts else set(routes)
@@ -113,15 +118,15 @@ class Assembly:
                 hosts[name] = VirtualHost(name, _in_order([routes[name], *inherited[wider]]))
             else:
                 hosts.pop(name, None)
-        return [hosts.get(name) or _empty_host(name) for name in _names(section, hosts, served)]
+        return [hosts.get(name) or _empty_host(name) for name in _names(section, hosts, claimed)]
 
 
-def _names(section: Section, routed: Mapping[str, object], served: Mapping[str, Section]) -> list[str]:
+def _names(section: Section, routed: Mapping[str, object], claimed: Mapping[str, Section]) -> list[str]:
     """Returns the listener's host name and those of its routes, but for what a more specific listener has."""
     names = sorted({**routed, section.hostname: None})
-    if len(served) == 1:
+    if len(claimed) == 1:
         return names
-    return [name for name in names if next(filter(served.get, widening(name))) == section.hostname]
+    return [name for name in names if next(filter(claimed.get, widening(name))) == section.hostname]
 
 
 def _oldest(tiers: list[list[Route]], most: int) -> list[list[Route]]:

@@ -15,7 +15,7 @@ from navarch.ingress.gateway.listeners import Section, read_sections, settle, wi
 from navarch.ingress.gateway.placement import Placement, place
 from navarch.ingress.gateway.references import Read, Reader, Ref, ref_of
 from navarch.ingress.gateway.servers import Assembly, Hosts
-from navarch.ingress.gateway.tls import certificate
+from navarch.ingress.gateway.tls import NO_AUTHORITY, certificate
 from navarch.ingress.model import Certificate, Listener
 from navarch.ingress.options import options_of
 from navarch.machinery.types import Obj
@@ -52,7 +52,7 @@ def translate(
     refused = _refusal(reader, gateway, sections)
     ports = defaultdict[tuple[int, bool], list[Section]](list)
     for section in sections:
-        if not refused and not section.refused:
+        if not refused and section.refused in (None, NO_AUTHORITY):
             ports[section.socket].append(section)
     assembly = Assembly(placement, last.hosts if last else {})
     return Translation(

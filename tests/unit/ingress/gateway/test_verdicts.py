@@ -20,6 +20,7 @@ from tests.support.gateways import (
 from navarch.ingress.gateway.gateway_status import Reach, reach, statuses
 from navarch.ingress.gateway.references import GROUP, Reader
 from navarch.ingress.gateway.route_status import policy_entries, route_entries
+from navarch.ingress.matching import find_server
 from navarch.ingress.model import Respond, Rule
 from navarch.machinery.types import Obj
 
@@ -160,3 +161,10 @@ def test_escaped_slashes_are_kept_only_by_annotation() -> None:
     assert [each.keep_escaped_slashes for each in translated(front).listeners] == [False, False]
     front["metadata"]["annotations"] = {"navarch.io/keep-escaped-slashes": "true"}
     assert [each.keep_escaped_slashes for each in translated(front).listeners] == [True, True]
+
+
+def test_a_listener_with_a_broken_certificate_keeps_its_host_from_a_wider_one() -> None:
+    broken = https("exact", hostname="a.test", tls={"certificateRefs": [{"name": "missing"}]})
+    made = translated(gateway(broken, https("wide", hostname="*.test")), route(hostnames=["a.test", "b.test"]))
+    assert find_server(made.listeners[0], "a.test").handler.backends == ()
+    assert [code(rule_for(made, host, "b.test")) for host in ("a.test", "b.test")] == [421, 200]
