@@ -15,10 +15,22 @@ from navarch.ingress.gateway.fields import part
 from navarch.ingress.gateway.references import GROUP
 from navarch.ingress.ingresses.controller import class_name
 from navarch.ingress.ingresses.hosts import Host
+from navarch.ingress.ingresses.parameters import AMBIGUOUS
 from navarch.ingress.ingresses.policies import keeps_out
 from navarch.ingress.ingresses.reading import ISSUING, paths_of
 from navarch.ingress.ingresses.translate import Translation, translate
-from navarch.ingress.model import ANY_HOST, CLASS, Cors, Forward, PathMatch, PathRewrite, Redirect, Respond, Rule
+from navarch.ingress.model import (
+    ANY_HOST,
+    CLASS,
+    Cors,
+    Forward,
+    PathMatch,
+    PathRewrite,
+    Redirect,
+    Respond,
+    Rule,
+    VirtualHost,
+)
 from navarch.machinery.types import Key, Obj, key_of
 
 MAX_RULES, MAX_LISTENERS = 16, 64
@@ -93,8 +105,8 @@ def _losses(made: Translation) -> Iterator[str]:
             yield f"{name}: now also takes names of more labels, and paths that a more specific host leaves"
         if host.securing and not host.securing.secret_names[name]:
             yield f"{name}: there is no HTTPS without a secretName"
-        rules = tuple(map(_without_groups, host.secure.rules))
-        if rules != host.secure.rules:
+        rules = tuple(map(_without_groups, _own_rules(host.secure)))
+        if rules != _own_rules(host.secure):
             yield f"{name}: upper and lower case now differ in the prefixes that are cut off"
         types = [rule.match.path.type for rule in rules]
         if "prefix" in types and "regex" in types[types.index("prefix") :]:
@@ -104,6 +116,11 @@ def _losses(made: Translation) -> Iterator[str]:
                 yield f"{rule.source.namespace}/{rule.source.name}: {rule.source.section} of {name} answers 500: {why}"
     if len(_secure_hosts(made)) >= MAX_LISTENERS:
         yield f"a Gateway takes {MAX_LISTENERS} listeners: move the others to ListenerSets"
+
+
+def _own_rules(host: VirtualHost) -> tuple[Rule, ...]:
+    """Leaves out the rules that only back up a guard, since no guard is converted."""
+    return tuple(each for each in host.rules if each.action != AMBIGUOUS)
 
 
 def _without_groups(rule: Rule) -> Rule:
@@ -160,7 +177,7 @@ def _routes(gateway: Key, host: Host, secure_hosts: dict[str, Key]) -> Iterator[
         parts = [({"port": 80}, host.plain), *([({"port": 443}, host.secure)] if secure_hosts else [])]
     for port, virtual_host in parts:
         by_namespace = defaultdict[str, list[Rule]](list)
-        for rule in virtual_host.rules:
+        for rule in _own_rules(virtual_host):
             by_namespace[rule.source.namespace].append(_without_groups(rule))
         digest = hashlib.sha256(f"{name} {port}".encode()).hexdigest()[:6]
         spec = _given(parentRefs=[gateway._asdict() | port], hostnames=name != ANY_HOST and [name])

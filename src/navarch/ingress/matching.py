@@ -9,6 +9,7 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 
 from navarch.ingress.model import ANY_HOST, Listener, Match, PathMatch, RouteTable, Rule, Server, ValueMatch
+from navarch.ingress.paths import needs_pattern, normalized, pattern_of
 from navarch.machinery.patterns import compiled
 
 
@@ -50,7 +51,7 @@ def find_rule(table: RouteTable, request: Request) -> Rule | None:
 def matches(match: Match, request: Request) -> bool:
     headers = {**request.headers, "host": request.host}
     return (
-        _path_matches(match.path, request.path)
+        _path_matches(match.path, normalized(request.path))
         and match.method in ("", request.method)
         and all(_value_matches(each, headers.get(each.name)) for each in match.headers)
         and all(_value_matches(each, request.query.get(each.name)) for each in match.query)
@@ -58,8 +59,8 @@ def matches(match: Match, request: Request) -> bool:
 
 
 def _path_matches(match: PathMatch, path: str) -> bool:
-    if match.type == "regex":
-        return compiled(match.value).expression.fullmatch(path) is not None
+    if needs_pattern(match):
+        return compiled(pattern_of(match)).expression.fullmatch(path) is not None
     return path == match.value or (match.type == "prefix" and path.startswith(match.value.rstrip("/") + "/"))
 
 

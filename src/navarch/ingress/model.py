@@ -106,6 +106,7 @@ class PathMatch:
     type: Literal["exact", "prefix", "regex"] = "prefix"
     """A prefix is one of whole segments, and has no slash at its end unless it is the root."""
     value: str = "/"
+    """An exact path or a prefix with a percent-escape takes all its spellings (`paths.py`)."""
 
 
 @dataclass(frozen=True, slots=True)

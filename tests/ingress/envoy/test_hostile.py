@@ -5,6 +5,7 @@ from dataclasses import replace
 
 import pytest
 from tests.support.harness import wait_for
+from tests.support.ingresses import ingress, translated
 from tests.support.proxy_models import forward, listener, rule, server, table, upstream
 from tests.support.proxy_traffic import Echo, Site
 
@@ -36,6 +37,25 @@ def test_no_spelling_of_a_path_gets_around_its_rule(site: Site, blue: Echo) -> N
     )
     assert [path for path in spellings if site.ask(path).status not in (307, 400, 403)] == []
     assert blue.paths == []
+
+
+@pytest.mark.parametrize(
+    ("guarded", "kind", "regex"),
+    [("/a/admin", "Prefix", "false"), ("/a/admin", "Exact", "false"), ("/a/admins?$", "Prefix", "true")],
+)
+def test_no_path_parameter_gets_around_a_guard(site: Site, blue: Echo, guarded: str, kind: str, regex: str) -> None:
+    guard = ingress("b", f"app.test{guarded}", kind=kind, use_regex=regex, whitelist_source_range="192.0.2.0/24")
+    site.serve(*translated(ingress(), guard).hosts["app.test"].plain.rules, web=[blue.upstream.port])
+    hidden = ("/a/admin;x", "/a;x/admin", "/;x/a/admin", "/a/;/admin", "/b/%2e%2e;x/a/admin", "/a/%2e;/admin")
+    assert [path for path in hidden if site.ask(path).status not in (400, 403)] == []
+    assert {site.ask(path).status for path in ("/;session=1", "/a/page;session=1", "/b;v=1/c", "/a?b;c")} == {200}
+
+
+@pytest.mark.parametrize(("new", "seen"), [("/new", "/new/x?y"), ("/", "/x?y")])
+def test_a_path_with_escapes_takes_every_spelling(site: Site, blue: Echo, new: str, seen: str) -> None:
+    site.serve(rule(forward(blue.upstream, path=PathRewrite("prefix", new)), "/%7Ecaf%C3%A9%40"))
+    assert {site.ask(f"{path}/x?y").seen["path"] for path in ("/%7Ecaf%C3%A9%40", "/~caf%c3%a9@")} == {seen}
+    assert {site.ask(path).status for path in ("/~CAF%C3%A9@", "/~caf%C3%A9@x")} == {404}
 
 
 def test_escaped_slashes_reach_the_backend_where_that_is_asked_for(site: Site, blue: Echo) -> None:

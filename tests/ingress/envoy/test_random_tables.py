@@ -12,7 +12,7 @@ from navarch.ingress.model import Match, PathMatch, Respond, RouteTable, Rule, V
 
 HOSTNAMES = ["*", "*.test", "*.a.test", "a.test", "b.a.test"]
 HOSTS = ["test", "a.test", "ba.test", "b.a.test", "c.b.a.test", "other"]
-PATHS = ["/", "/a", "/A", "/ab", "/a/b", "/a.b", "/b"]
+PATHS = ["/", "/a", "/A", "/ab", "/a/b", "/a.b", "/b", "/%61", "/a%3Ab", "/a%3ab", "/a:b"]
 VALUES = ["1", "12", "x", "X"]
 
 

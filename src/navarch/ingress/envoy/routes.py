@@ -6,7 +6,6 @@ Envoy builds a whole table anew at each change, so a route says no more than it 
 
 from __future__ import annotations
 
-import re
 from typing import NamedTuple
 
 from navarch.ingress.envoy import basic_auth, retries
@@ -28,6 +27,7 @@ from navarch.ingress.model import (
     Rule,
     ValueMatch,
 )
+from navarch.ingress.paths import needs_pattern, pattern_of, spellings
 from navarch.ingress.validation import anchored
 from navarch.machinery.types import Obj
 
@@ -106,8 +106,8 @@ def _match(match: Match) -> Obj:
 
 
 def _path_match(path: PathMatch) -> Obj:
-    if path.type == "regex":
-        return safe_regex(path.value)
+    if needs_pattern(path):
+        return safe_regex(pattern_of(path))
     if path.type == "exact":
         return {"path": path.value}
     prefix = path.value.rstrip("/")
@@ -178,7 +178,11 @@ def _rewrite(rewrite: PathRewrite, matched: PathMatch) -> Obj:
     old, new = matched.value.rstrip("/"), rewrite.value.rstrip("/")
     if not old:
         return {"prefix_rewrite": f"{new}/"}
-    return {"prefix_rewrite": new} if new else _substitute(f"^{re.escape(old)}/*", "/")
+    if not new:
+        return _substitute(f"^{spellings(old)}/*", "/")
+    if needs_pattern(matched):
+        return _substitute(f"^{spellings(old)}", new.replace("\\", "\\\\"))
+    return {"prefix_rewrite": new}
 
 
 def _substitute(pattern: str, substitution: str) -> Obj:

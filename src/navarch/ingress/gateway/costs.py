@@ -26,6 +26,8 @@ def cost_of(route: Obj) -> int:
         action_bytes = len(str(rule | {"matches": None}).encode())
         for match in entries(rule, "matches") or [{}]:
             program = sum(map(_program_size, _expressions(match)))
+            if "%" in (path := str(part(match, "path").get("value"))):  # Envoy gets an expression for it
+                program += len(path)
             programs += program
             if programs > MAX_PROGRAMS:
                 raise ValueError("the route's regular expressions are too complex together")

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from urllib.parse import unquote
 
 from navarch.ingress.gateway.fields import check, listed, one_of, text
 from navarch.ingress.model import Match, PathMatch, ValueMatch
@@ -19,7 +20,7 @@ def http_match(match: Obj) -> tuple[Rank, Match]:
     method = one_of(match["method"], *METHODS) if "method" in match else ""
     headers = _values(listed(match, "headers"), fold=True)
     query = _values(listed(match, "queryParams"), fold=False)
-    rank = (_PATH_ORDER.index(path.type), -len(path.value), -bool(method), -len(headers), -len(query))
+    rank = (_PATH_ORDER.index(path.type), -len(unquote(path.value)), -bool(method), -len(headers), -len(query))
     return rank, Match(path=path, method=method, headers=headers, query=query)
 
 

@@ -7,8 +7,20 @@ from dataclasses import replace
 from typing import NamedTuple
 
 from navarch.ingress.gateway.fields import Problem
+from navarch.ingress.ingresses.parameters import refuse_hidden_steps, refuse_lookalikes
 from navarch.ingress.ingresses.reading import ACME, DEFAULT, Place, Reading
-from navarch.ingress.model import Backend, Forward, FrontendTls, Redirect, Rule, Source, ValueMatch, VirtualHost
+from navarch.ingress.model import (
+    Backend,
+    Forward,
+    FrontendTls,
+    PathMatch,
+    Redirect,
+    Rule,
+    Source,
+    ValueMatch,
+    VirtualHost,
+)
+from navarch.ingress.paths import normalized
 from navarch.machinery.types import Key
 
 TO_HTTPS = Redirect(status=308, scheme="https")
@@ -35,7 +47,11 @@ def merge(name: str, readings: list[Reading]) -> Host:
     securing = _securing(name, mains, problems)
     plain: list[Rule] = []
     secure: list[Rule] = []
-    for place in sorted(owners, key=lambda each: (each.kind != "exact", -len(each.path))):
+    guards = [owner.rules[name][place] for place, owner in owners.items() if owner.guarded]
+    if guards and (len(owners) > 1 or guards[0].match.path != PathMatch()):
+        plain.append(refuse_hidden_steps(guards[0]))
+        secure.append(plain[-1])
+    for place in sorted(owners, key=lambda each: (each.kind != "exact", -len(normalized(each.path)))):
         rule, values = owners[place].rules[name][place], owners[place].values
         canary = canaries.get(place)
         rules = _with_canary(rule, canary, canary.rules[name][place]) if canary else [rule]
@@ -44,6 +60,9 @@ def merge(name: str, readings: list[Reading]) -> Host:
         if redirected and not place.path.startswith(ACME):
             rules = [Rule(source=rule.source, match=rule.match, action=TO_HTTPS)]
         plain += rules
+        if owners[place].guarded and rule.match.path != PathMatch():
+            plain.append(refuse_lookalikes(rule, place.path))
+            secure.append(plain[-1])
     certificate = securing and securing.certificates[name]
     tls = (securing.source, FrontendTls(certificates=(certificate,))) if securing and certificate else None
     return Host(

@@ -7,7 +7,6 @@ from dataclasses import replace
 from functools import cache
 from itertools import accumulate
 from typing import Literal, NamedTuple
-from urllib.parse import quote
 
 from navarch.api.objects import annotations_of
 from navarch.client.interface import Resource
@@ -21,6 +20,7 @@ from navarch.ingress.ingresses.annotations import PREFIX, read_annotations
 from navarch.ingress.issuer import ISSUE
 from navarch.ingress.matching import covers
 from navarch.ingress.model import ANY_HOST, Match, PathMatch, PathRewrite, Respond, Rule
+from navarch.ingress.paths import pattern_of, spellings
 from navarch.ingress.upstreams import upstream
 from navarch.ingress.validation import MAX_PROGRAM_SIZE, path_problem, regex_problem
 from navarch.machinery.patterns import compiled
@@ -74,6 +74,10 @@ class Reading:
         if self.closed:
             self.problems.insert(0, Problem("Closed", f"all requests get 503: {self.closed}"))
 
+    @property
+    def guarded(self) -> bool:
+        return bool(self.closed or (self._access and policies.keeps_out(self._access)))
+
     def is_current(self, ingress: Obj, caches: Caches) -> bool:
         return self._substance == substance(ingress) and all(
             caches[resource].get(self.key.namespace, name) is seen for resource, name, seen in self._read
@@ -114,7 +118,7 @@ class Reading:
                 self.rules.setdefault(host, {}).setdefault(place, self._rule(place, match, path["backend"]))
             except ValueError as error:
                 self.problems.append(Problem("InvalidPath", f"{path.get('path')!r} of {host} is left out: {error}"))
-                if self.closed or (self._access and policies.keeps_out(self._access)):
+                if self.guarded:
                     self._close_below(host, path.get("path", ""))
         if self.values.get("app-root", "/") != "/":
             action = model.Redirect(path=PathRewrite("full", self.values["app-root"]))
@@ -144,7 +148,7 @@ class Reading:
             prefix = value.rstrip("/") or "/"
             return Place(prefix, "prefix"), _literal(PathMatch("prefix", prefix))
         check(path_problem(value))
-        return Place(value, "prefix"), _regex(f"{_spellings(value)}.*")
+        return Place(value, "prefix"), _regex(f"{spellings(value)}.*")
 
     def _expression(self, value: str) -> PathMatch:
         """Reads a path as a regular expression. One that is refused counts as the largest."""
@@ -245,14 +249,7 @@ def _literal(match: PathMatch) -> PathMatch:
     check(path_problem(match.value))
     if not _ESCAPABLE.search(match.value):
         return match
-    return _regex(_spellings(match.value) + ("(?:/.*)?" if match.type == "prefix" else ""))
-
-
-def _spellings(path: str) -> str:
-    """Returns a pattern that takes both `/@me` and `/%40me`, which are the same to a backend."""
-    return "".join(
-        f"(?:{re.escape(each)}|(?i:{quote(each)}))" if _ESCAPABLE.match(each) else re.escape(each) for each in path
-    )
+    return _regex(pattern_of(match))
 
 
 def substance(ingress: Obj) -> tuple[object, ...]:
