@@ -96,6 +96,8 @@ class ControllerLoop(Generic[T]):
         self._fetch: Fetch[T] | None = getattr(controller, "fetch", None)
         self._failed_plan: Failed[T] | None = getattr(controller, "failed", None)
         self._forget: Callable[[Key], None] | None = getattr(controller, "forget", None)
+        if on_change := getattr(controller, "on_change", None):
+            on_change(self.queue.add)
         self._why: OrderedDict[Key, Why] = OrderedDict()
         self._unsubscribe: list[Any] = []
         self._workers: list[asyncio.Task[None]] = []

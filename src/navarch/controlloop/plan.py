@@ -155,7 +155,7 @@ class Watch:
 
 
 class Controller(Protocol, Generic[T]):
-    """One controller: what it watches, what it observes, and its pure decision. It may have three more methods:
+    """One controller: what it watches, what it observes, and its pure decision. It may have four more methods:
 
     `async fetch(observed, client, now) -> observed` asks for what the decision needs and no cache has, and returns the
     observation with the answers in it. It reads only.
@@ -164,6 +164,8 @@ class Controller(Protocol, Generic[T]):
     condition, say) before the key is retried. Pure, like `reconcile`. Conflicts are not told of.
 
     `forget(key)` drops what the controller remembers of a key for which there is nothing to decide any more.
+
+    `on_change(wake)` is given a function that queues a key, for a decision that rests on what another controller remembers.
 
     What a controller remembers changes there, in methods that its plans name (`Run`), and in `Watch.keys`, which may note
     when something happened. `observe` and `reconcile` change nothing."""

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
-from functools import cached_property
+from functools import cache, cached_property
 from typing import NamedTuple
 
 from navarch.client.interface import Resource
@@ -13,7 +13,7 @@ from navarch.ingress.deployer import RESERVED_PORTS
 from navarch.ingress.gateway.attachment import class_of, verdicts
 from navarch.ingress.gateway.classes import class_name, is_ours
 from navarch.ingress.gateway.fields import Problem, entries
-from navarch.ingress.gateway.references import RESOURCES, ROUTES, Reader, index_values, ref_of, target_of
+from navarch.ingress.gateway.references import RESOURCES, ROUTES, Reader, Ref, index_values, ref_of, target_of
 from navarch.ingress.gateway.routes import read_route
 from navarch.ingress.gateway.translate import translate
 from navarch.ingress.ingresses.controller import ingresses_of
@@ -124,6 +124,11 @@ def ingress_classes(caches: FactCaches, host: str) -> Iterator[Entrance | Findin
 def refused_routes(caches: FactCaches, host: str) -> Iterator[Finding]:
     """Yields why routes for this host are not served, or not all of their rules."""
     reader = Reader(caches)
+
+    @cache
+    def left_out(gateway: Key) -> set[Ref]:
+        return translate(caches[GATEWAYS].get(*gateway) or {}, caches, RESERVED_PORTS).left_out
+
     for kind in ("HTTPRoute", "GRPCRoute", "TLSRoute"):
         for obj in caches[ROUTES[kind]].list():
             if not any(covers(name, host) for name in obj.get("spec", {}).get("hostnames") or [ANY_HOST]):
@@ -133,7 +138,7 @@ def refused_routes(caches: FactCaches, host: str) -> Iterator[Finding]:
             if not any(parent.kind not in RESOURCES or reader.get(parent) for parent in parents):
                 remedy = "name a Gateway in spec.parentRefs, with its namespace if that is another"
                 yield _left_out(source, "it has no parent that exists", remedy)
-            for verdict in verdicts(reader, route, obj):
+            for verdict in verdicts(reader, route, obj, left_out):
                 if problem := verdict.refused or route.dropped:
                     yield _left_out(source, f"{problem.message} ({problem.reason}, at {verdict.gateway})")
 

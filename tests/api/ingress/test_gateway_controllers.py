@@ -117,3 +117,15 @@ async def test_the_deployer_is_told_of_the_infrastructure_and_the_address() -> N
     labels = {"a": "b", f"{GROUP}/gateway-name": "front", f"{GROUP}/gateway-class-name": "ours"}
     async with running(front) as (_, outside):
         assert await until("the deployer is asked", lambda: outside.asked) == (labels, {"c": "d"}, "192.0.2.1")
+
+
+async def test_a_route_is_told_when_older_ones_spend_the_budget_and_when_there_is_room_again() -> None:
+    large = {"hostnames": [f"h{i}.test" for i in range(128)], "rules": [{"matches": [{}] * 64}]}
+    async with running(gateway()) as (api, _):
+        await define(api, "HTTPRoute")
+        await create(api, SERVICE, *(route(name=name, **large) for name in "abcd"), route(name="e"), route())
+        await api.until(ROUTE, lambda obj: said(obj) == [""])
+        await api.good("PATCH", f"{BASE}/httproutes/e", {"spec": large})
+        await api.until(ROUTE, lambda obj: said(obj) == ["OverBudget"])
+        await api.good("DELETE", f"{BASE}/httproutes/a")
+        await api.until(ROUTE, lambda obj: said(obj) == [""])

@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Container, Sequence
 from typing import NamedTuple
 
+from navarch.ingress.budget import OVER_BUDGET
 from navarch.ingress.gateway.classes import class_name, is_ours
 from navarch.ingress.gateway.fields import Problem, entries, part
 from navarch.ingress.gateway.listeners import Section, read_sections
@@ -12,10 +13,12 @@ from navarch.ingress.gateway.references import Reader, Ref, ref_of, target_of, t
 from navarch.ingress.gateway.routes import Route
 from navarch.ingress.matching import covers
 from navarch.ingress.model import Source
-from navarch.machinery.types import Obj, key_of
+from navarch.machinery.types import Key, Obj, key_of
 
 Place = tuple[Source, str]
 """A listener, and a host name that a route has on it."""
+LeftOut = Callable[[Key], Container[Ref]]
+"""Returns the routes and ListenerSets that are over budget at a Gateway."""
 
 
 class Verdict(NamedTuple):
@@ -70,13 +73,15 @@ def attach(reader: Reader, route: Route, reference: Obj, sections: Sequence[Sect
     return route.refused or places or Problem("NoMatchingListenerHostname", "no listener has a host name of the route")
 
 
-def verdicts(reader: Reader, route: Route, obj: Obj) -> list[Verdict]:
+def verdicts(reader: Reader, route: Route, obj: Obj, left_out: LeftOut) -> list[Verdict]:
     """Judges those of a route's parentRefs that lead to a Gateway of ours."""
     found: list[Verdict] = []
     for reference in entries(obj, "spec", "parentRefs"):
         parent = target_of(reference, route.ref.namespace, "Gateway")
         if gateway := our_gateway(reader, parent):
-            if parent.kind == "Gateway" or takes(reader, gateway, parent):
+            if any(each in left_out(key_of(gateway)) for each in (route.ref, parent)):
+                result = OVER_BUDGET
+            elif parent.kind == "Gateway" or takes(reader, gateway, parent):
                 result = attach(reader, route, reference, read_sections(parent, reader.get(parent) or {}))
             else:
                 result = Problem("NoMatchingParent", "the Gateway does not allow the ListenerSet")

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from typing import Any, NamedTuple, Protocol
 
 from navarch.api.objects import is_deleting
@@ -55,7 +55,7 @@ def controllers(proxies: Proxies, deployer: Deployer) -> list[Controller[Any]]:
         publisher,
         ProxyController(publisher, deployer),
         GatewayStatusController(publisher, deployer),
-        *map(EntriesController, (*ROUTES, "BackendTLSPolicy")),
+        *(EntriesController(kind, publisher) for kind in (*ROUTES, "BackendTLSPolicy")),
     ]
 
 
@@ -81,6 +81,12 @@ class Publisher(Dependent):
         self._deployer = deployer
         self._last: dict[Key, Translated] = {}
         self._changed: dict[Key, set[Read]] = {}
+        self.budget_handlers: list[Callable[[set[Ref]], None]] = []
+        """They hear of the objects that have gone over budget, or have come back."""
+
+    def left_out(self, key: Key) -> set[Ref]:
+        last = self._last.get(key)
+        return last.translation.left_out if last and last.translation else set()
 
     def concerned(self, changed: set[Read]) -> set[Key]:
         keys = super().concerned(changed)
@@ -113,8 +119,12 @@ class Publisher(Dependent):
             self._proxies.withdraw(old.key)
         if new.proxy and new.proxy != old:
             self._proxies.publish(new.proxy)
+        before = self.left_out(new.key)
         self._last[new.key] = new
         self._changed.pop(new.key, None)
+        if crossed := before ^ self.left_out(new.key):
+            for handler in self.budget_handlers:
+                handler(crossed)
 
     def forget(self, key: Key) -> None:
         super().forget(key)
@@ -193,14 +203,24 @@ class Judged(NamedTuple):
 class EntriesController(Dependent):
     """Writes our entries in the statuses of one kind of route, or of BackendTLSPolicies."""
 
-    def __init__(self, kind: str) -> None:
+    def __init__(self, kind: str, publisher: Publisher) -> None:
         super().__init__(f"{kind.lower()}-status-controller", kind)
+        self._publisher = publisher
+
+    def on_change(self, wake: Callable[[Key], None]) -> None:
+        def handle(crossed: set[Ref]) -> None:
+            own = {Key(each.namespace, each.name) for each in crossed if each.kind == self.kind}
+            for key in own | self.concerned({*crossed}):
+                wake(key)
+
+        self._publisher.budget_handlers.append(handle)
 
     def observe(self, key: Key, caches: Caches) -> Judged | None:
         obj, reader = caches[RESOURCES[self.kind]].get(*key), Reader(caches)
         if obj is None:
             return None
-        ours = route_entries(reader, self.kind, obj) if self.kind in ROUTES else policy_entries(reader, obj)
+        left_out = self._publisher.left_out
+        ours = route_entries(reader, self.kind, obj, left_out) if self.kind in ROUTES else policy_entries(reader, obj)
         return Judged(obj, ours, reader.reads)
 
     def reconcile(self, observed: Judged, now: float) -> Plan:

@@ -19,8 +19,8 @@ _RULE_PROGRAM = 200
 _SMALLEST_PROGRAM = 50
 
 
-def cost_of(route: Obj) -> int:
-    """Returns the cost of one copy of a route. Raises ValueError as soon as its expressions are too complex."""
+def cost_of(route: Obj) -> tuple[int, int]:
+    """Returns the cost of one copy of a route, and the size of its expressions. Raises ValueError if that is too large."""
     cost = programs = 0
     for rule in entries(route, "spec", "rules") or [{}]:
         action_bytes = len(str(rule | {"matches": None}).encode())
@@ -32,7 +32,7 @@ def cost_of(route: Obj) -> int:
             if programs > MAX_PROGRAMS:
                 raise ValueError("the route's regular expressions are too complex together")
             cost += 1 + (action_bytes + len(str(match).encode())) // _RULE_BYTES + program // _RULE_PROGRAM
-    return cost
+    return cost, programs
 
 
 def _expressions(match: Obj) -> list[str]:

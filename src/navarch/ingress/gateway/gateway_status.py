@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import NamedTuple
 
+from navarch.ingress.budget import OVER_BUDGET
 from navarch.ingress.gateway.conditions import CHECKED, TRUNCATED, condition, stamped, unless
 from navarch.ingress.gateway.fields import Problem, entries, part
 from navarch.ingress.gateway.listeners import Section
@@ -93,7 +94,9 @@ class _Report:
 
     def listener_set(self, listener_set: Obj) -> Obj:
         own, refused = self._sections.get(ref_of("ListenerSet", listener_set)), None
-        if own is None:
+        if ref_of("ListenerSet", listener_set) in self._translation.left_out:
+            own, refused = [], OVER_BUDGET
+        elif own is None:
             own, refused = [], Problem("NotAllowed", "the Gateway's allowedListeners do not include this namespace")
         elif not any(each.served for each in own):
             refused = Problem("ListenersNotValid", "no listener is valid")

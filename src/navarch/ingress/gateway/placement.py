@@ -7,12 +7,14 @@ from collections.abc import Set as AbstractSet
 from dataclasses import dataclass, field
 from typing import NamedTuple, TypeVar
 
+from navarch.ingress.budget import MAX_RULES, reading_cost
 from navarch.ingress.gateway.attachment import Place, attach
-from navarch.ingress.gateway.fields import Problem, entries
+from navarch.ingress.gateway.fields import Problem, entries, seniority
 from navarch.ingress.gateway.listeners import Section
 from navarch.ingress.gateway.references import ROUTES, Read, Reader, Ref, Referrers, ref_of, target_of
 from navarch.ingress.gateway.routes import Route, read_route
 from navarch.ingress.model import Certificate, Source
+from navarch.machinery.types import Obj
 
 K = TypeVar("K")
 
@@ -21,6 +23,8 @@ class Attached(NamedTuple):
     route: Route
     places: tuple[Place, ...]
     reads: tuple[Read, ...]
+    charge: int
+    """What it takes of its namespace's budget."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -34,6 +38,10 @@ class Placement:
     counts: dict[Source, int] = field(default_factory=dict)
     reads: dict[Read, int] = field(default_factory=dict)
     """How many routes have read each."""
+    spent: dict[str, int] = field(default_factory=dict)
+    """By namespace."""
+    left_out: dict[Ref, tuple[str, str]] = field(default_factory=dict)
+    """The routes for which no budget is left, with their seniority."""
     touched: dict[Source, set[str]] = field(default_factory=dict)
     """The host names whose routes are not those of the last placement."""
 
@@ -47,6 +55,8 @@ def place(
 ) -> Placement:
     by_host = {source: dict(hosts) for source, hosts in last.by_host.items() if hosts}
     new = Placement(parents, client_certificate, dict(last.routes), by_host, dict(last.counts), dict(last.reads))
+    new.spent.update(last.spent)
+    new.left_out.update(last.left_out)
     stale = {each for each in changed if isinstance(each, Ref) and each.kind in ROUTES}
     if client_certificate != last.client_certificate:
         stale.update(last.routes)
@@ -57,25 +67,60 @@ def place(
     for ref in stale | moved:
         if old := last.routes.get(ref):
             _remove(new, old)
-        if attached := _attached(Reader(reader.caches), new, ref, None if ref in stale else old):
-            _add(new, attached)
+        new.left_out.pop(ref, None)
+        obj = _object(reader, ref)
+        if any(parent in parents for _, parent in _parents(obj, ref)):
+            new.left_out[ref] = seniority(obj)
+    unchanged = {ref: last.routes[ref] for ref in moved - stale if ref in last.routes}
+    concerned = {ref.namespace for ref in stale | moved}
+    _admit(reader, new, concerned, unchanged)
     reader.reads.update(new.reads, (Referrers(kind, parent) for kind in ROUTES for parent in parents))
     return new
 
 
-def _attached(reader: Reader, placement: Placement, ref: Ref, unchanged: Attached | None) -> Attached | None:
-    """Returns None for a route that is gone, or names none of the parents."""
-    obj = reader.caches[ROUTES[ref.kind]].get(ref.namespace, ref.name) or {}
-    named = [(each, target_of(each, ref.namespace, "Gateway")) for each in entries(obj, "spec", "parentRefs")]
-    if not any(parent in placement.parents for _, parent in named):
-        return None
+def _admit(reader: Reader, placement: Placement, namespaces: set[str], unchanged: dict[Ref, Attached]) -> None:
+    """Takes the oldest routes of these namespaces, as far as their budgets go, and leaves out the others."""
+
+    def take(ref: Ref) -> None:
+        del placement.left_out[ref]
+        _add(placement, _attached(Reader(reader.caches), placement, ref, unchanged.get(ref)))
+
+    for _, ref in sorted((age, ref) for ref, age in placement.left_out.items() if ref.namespace in namespaces):
+        if placement.spent.get(ref.namespace, 0) < MAX_RULES:
+            take(ref)
+    # Only where a budget is spent can a route that is there have to make room for an older one.
+    left = {each: MAX_RULES for each in namespaces if placement.spent.get(each, 0) >= MAX_RULES}
+    if not left:
+        return
+    ages = placement.left_out | {ref: each.route.seniority for ref, each in placement.routes.items()}
+    for age, ref in sorted((age, ref) for ref, age in ages.items() if ref.namespace in left):
+        if left[ref.namespace] > 0:
+            if ref in placement.left_out:
+                take(ref)
+            left[ref.namespace] -= placement.routes[ref].charge
+        elif ref in placement.routes:
+            _remove(placement, placement.routes[ref])
+            placement.left_out[ref] = age
+
+
+def _object(reader: Reader, route: Ref) -> Obj:
+    return reader.caches[ROUTES[route.kind]].get(route.namespace, route.name) or {}
+
+
+def _parents(obj: Obj, route: Ref) -> list[tuple[Obj, Ref]]:
+    return [(each, target_of(each, route.namespace, "Gateway")) for each in entries(obj, "spec", "parentRefs")]
+
+
+def _attached(reader: Reader, placement: Placement, ref: Ref, unchanged: Attached | None) -> Attached:
+    obj = _object(reader, ref)
     route = unchanged.route if unchanged else read_route(reader, ref.kind, obj, placement.client_certificate)
     places: set[Place] = set()
-    for reference, parent in named:
+    for reference, parent in _parents(obj, ref):
         result = attach(reader, route, reference, placement.parents.get(parent, ()))
         if not isinstance(result, Problem):
             places.update(result)
-    return Attached(route, tuple(places), tuple(reader.reads.union(unchanged.reads if unchanged else ())))
+    charge = max(len(places), 1) * route.cost + reading_cost(obj["spec"], route.programs)
+    return Attached(route, tuple(places), tuple(reader.reads.union(unchanged.reads if unchanged else ())), charge)
 
 
 def _add(placement: Placement, attached: Attached) -> None:
@@ -84,6 +129,7 @@ def _add(placement: Placement, attached: Attached) -> None:
         _own_routes(placement, source, name).append(attached.route)
     _count(placement.counts, {source for source, _ in attached.places}, 1)
     _count(placement.reads, attached.reads, 1)
+    _count(placement.spent, [attached.route.ref.namespace], attached.charge)
 
 
 def _remove(placement: Placement, attached: Attached) -> None:
@@ -95,6 +141,7 @@ def _remove(placement: Placement, attached: Attached) -> None:
             del placement.by_host[source][name]
     _count(placement.counts, {source for source, _ in attached.places}, -1)
     _count(placement.reads, attached.reads, -1)
+    _count(placement.spent, [attached.route.ref.namespace], -attached.charge)
 
 
 def _own_routes(placement: Placement, source: Source, name: str) -> list[Route]:

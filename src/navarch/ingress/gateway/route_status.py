@@ -2,21 +2,26 @@
 
 from __future__ import annotations
 
-from navarch.ingress.gateway.attachment import our_gateway, verdicts
+from navarch.ingress.budget import OVER_BUDGET
+from navarch.ingress.gateway.attachment import LeftOut, our_gateway, verdicts
 from navarch.ingress.gateway.conditions import condition, unless
-from navarch.ingress.gateway.fields import Problem, entries
-from navarch.ingress.gateway.references import GROUP, Reader, Ref, targets
-from navarch.ingress.gateway.routes import read_route
+from navarch.ingress.gateway.fields import Problem, entries, seniority
+from navarch.ingress.gateway.references import GROUP, Reader, Ref, ref_of, targets
+from navarch.ingress.gateway.routes import Route, read_route
 from navarch.ingress.gateway.tls import read_policy, sections, winning_policy
 from navarch.machinery.types import Key, Obj, key_of
 
 Entries = list[tuple[Obj, list[Obj]]]
 
 
-def route_entries(reader: Reader, kind: str, obj: Obj) -> Entries:
+def route_entries(reader: Reader, kind: str, obj: Obj, left_out: LeftOut = lambda _: ()) -> Entries:
+    """A route that is over budget at all its parents is not read."""
+    unread = verdicts(reader, Route(ref_of(kind, obj), seniority(obj)), obj, left_out)
+    if all(each.refused == OVER_BUDGET for each in unread):
+        return [(each.reference, [unless("Accepted", OVER_BUDGET)]) for each in unread]
     route = read_route(reader, kind, obj)
     found: Entries = []
-    for verdict in verdicts(reader, route, obj):
+    for verdict in verdicts(reader, route, obj, left_out):
         conditions = [unless("Accepted", verdict.refused), unless("ResolvedRefs", route.unresolved)]
         if route.dropped and not verdict.refused:
             conditions.append(condition("PartiallyInvalid", "True", *route.dropped))

@@ -6,7 +6,7 @@ from dataclasses import dataclass, replace
 from typing import NamedTuple
 
 from navarch.ingress.gateway.backends import Resolver, weight_of
-from navarch.ingress.gateway.costs import MAX_COST, cost_of
+from navarch.ingress.gateway.costs import MAX_COST, MAX_PROGRAMS, cost_of
 from navarch.ingress.gateway.fields import MALFORMED, Problem, entries, hostname, listed, problem_of, seniority
 from navarch.ingress.gateway.filters import failure, read_rule
 from navarch.ingress.gateway.matches import Rank, grpc_match, http_match
@@ -30,6 +30,8 @@ class Route:
     rules: tuple[Ranked, ...] = ()
     cost: int = 0
     """Of one copy, in plain rules."""
+    programs: int = MAX_PROGRAMS
+    """The size of its regular expressions. A route that could not be measured counts as the largest."""
     budget: int = MAX_COST
     """What the copies may cost at each of its parentRefs."""
     stream: Stream | None = None
@@ -48,7 +50,9 @@ def read_route(reader: Reader, kind: str, obj: Obj, client_certificate: Certific
         rules = listed(obj["spec"], "rules", 16) or [{}]
         if hostnames := listed(obj["spec"], "hostnames", 1024):
             route = replace(route, hostnames=tuple(hostname(each, wildcard=True) for each in hostnames))
-        route = replace(route, cost=cost_of(obj), budget=MAX_COST // max(len(entries(obj, "spec", "parentRefs")), 1))
+        cost, programs = cost_of(obj)
+        budget = MAX_COST // max(len(entries(obj, "spec", "parentRefs")), 1)
+        route = replace(route, cost=cost, programs=programs, budget=budget)
         if kind in ("HTTPRoute", "GRPCRoute"):
             route = _with_rules(route, rules, resolver)
         else:

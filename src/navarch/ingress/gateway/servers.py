@@ -5,7 +5,7 @@ A host name belongs to the most specific listener alone. There, the rules of wid
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from functools import lru_cache
 from itertools import accumulate
 from operator import attrgetter
@@ -23,6 +23,8 @@ MAX_COPIES = 32_768
 """Rules of wider host names are copied into each host. The hosts of a listener share so many copies."""
 MIN_SHARE = 128
 """As many plain rules as one route can have."""
+MAX_NAMED = 64
+"""Up to so many listeners of a port each name all the others, which grows with their square."""
 
 _MISDIRECTED = Respond(421, "the host belongs to another listener than the connection's server name does")
 
@@ -66,11 +68,12 @@ class Assembly:
             server = Server(source=first.source, handler=RouteTable("http", hosts))
             return Listener(port=first.port, servers=(server,), keep_escaped_slashes=options.keep_escaped_slashes)
         servers: list[Server] = []
+        within = _within(claimed)
         for each in claimed.values():
             if not each.served:  # its connections are closed, or a wider listener would get them
                 servers.append(Server(source=each.source, server_name=each.hostname, handler=Stream(each.source, ())))
             elif each.protocol == "HTTPS":
-                servers.append(self._https(each, claimed))
+                servers.append(self._https(each, claimed, within))
             else:
                 servers += self._streams(each, claimed)
         return Listener(
@@ -81,10 +84,12 @@ class Assembly:
             keep_escaped_slashes=options.keep_escaped_slashes,
         )
 
-    def _https(self, section: Section, claimed: Mapping[str, Section]) -> Server:
-        others = [name for name in claimed if name != section.hostname]
-        if ANY_HOST in others:  # it stands for all but those that lie within this listener's name
-            others = [name for name in others if name == ANY_HOST or section.hostname in widening(name)]
+    def _https(self, section: Section, claimed: Mapping[str, Section], within: Mapping[str, list[str]]) -> Server:
+        if ANY_HOST in claimed or len(claimed) > MAX_NAMED:  # ANY_HOST stands for all that lie outside this listener
+            names = [ANY_HOST, *within.get(section.hostname, ())]
+        else:
+            names = list(claimed)
+        others = [name for name in names if name != section.hostname]
         misdirected = (Rule(source=section.source, action=_MISDIRECTED),)
         hosts = (*self._virtual_hosts(section, claimed), *(VirtualHost(name, misdirected) for name in others))
         table = RouteTable("/".join(section.source), hosts)
@@ -119,6 +124,15 @@ class Assembly:
             else:
                 hosts.pop(name, None)
         return [hosts.get(name) or _empty_host(name) for name in _names(section, hosts, claimed)]
+
+
+def _within(names: Iterable[str]) -> dict[str, list[str]]:
+    """Returns, for each wildcard, the other names that it covers."""
+    found: dict[str, list[str]] = {}
+    for name in names:
+        for wider in widening(name)[1:]:
+            found.setdefault(wider, []).append(name)
+    return found
 
 
 def _names(section: Section, routed: Mapping[str, object], claimed: Mapping[str, Section]) -> list[str]:

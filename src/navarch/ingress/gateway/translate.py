@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Collection
 from collections.abc import Set as AbstractSet
 from dataclasses import dataclass
 
 from navarch.controlloop.plan import Caches
+from navarch.ingress.budget import MAX_LISTENERS
 from navarch.ingress.gateway.attachment import class_of, takes
 from navarch.ingress.gateway.classes import NO_PARAMETERS
 from navarch.ingress.gateway.fields import Problem, entries, part, problem_of, seniority
@@ -29,6 +30,8 @@ class Translation:
     refused: Problem | None
     unresolved: Problem | None
     placement: Placement
+    left_out: set[Ref]
+    """The routes and ListenerSets for which their namespaces have no budget left."""
     hosts: Hosts
     reads: set[Read]
 
@@ -46,7 +49,7 @@ def translate(
     """
     reader, ref = Reader(caches), ref_of("Gateway", gateway)
     client_certificate, unresolved = _client_certificate(reader, ref, gateway)
-    parents = _sections(reader, ref, gateway)
+    parents, left_out = _sections(reader, ref, gateway)
     sections = [with_tls(reader, each, ref, gateway) for each in settle(parents.values(), reserved_ports)]
     placement = place(reader, parents, client_certificate, last.placement if last else Placement(), changed)
     refused = _refusal(reader, gateway, sections)
@@ -61,18 +64,24 @@ def translate(
         refused=refused,
         unresolved=unresolved,
         placement=placement,
+        left_out=left_out.union(placement.left_out),
         hosts=assembly.hosts,
         reads=reader.reads,
     )
 
 
-def _sections(reader: Reader, ref: Ref, gateway: Obj) -> dict[Ref, list[Section]]:
+def _sections(reader: Reader, ref: Ref, gateway: Obj) -> tuple[dict[Ref, list[Section]], set[Ref]]:
+    """Returns the listeners by their owners, and the ListenerSets that are over budget."""
+    spent, left_out = Counter[str](), set[Ref]()
     found = {ref: read_sections(ref, gateway)}
     for listener_set in sorted(reader.referrers("ListenerSet", ref), key=seniority):
         owner = ref_of("ListenerSet", listener_set)
-        if takes(reader, gateway, owner):
+        if spent[owner.namespace] >= MAX_LISTENERS:
+            left_out.add(owner)
+        elif takes(reader, gateway, owner):
             found[owner] = read_sections(owner, listener_set)
-    return found
+            spent[owner.namespace] += sum(len(each.certificate_references) or 1 for each in found[owner])
+    return found, left_out
 
 
 def _client_certificate(reader: Reader, ref: Ref, gateway: Obj) -> tuple[Certificate | None, Problem | None]:

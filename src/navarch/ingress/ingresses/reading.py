@@ -13,14 +13,15 @@ from navarch.client.interface import Resource
 from navarch.client.resources import SECRETS, SERVICES
 from navarch.controlloop.plan import Caches
 from navarch.ingress import model
+from navarch.ingress.budget import reading_cost
 from navarch.ingress.certificates import read_certificate
-from navarch.ingress.gateway.fields import Problem, check, entries, part, seniority
+from navarch.ingress.gateway.fields import Problem, check, entries, part
 from navarch.ingress.ingresses import policies
 from navarch.ingress.ingresses.annotations import PREFIX, read_annotations
 from navarch.ingress.issuer import ISSUE
 from navarch.ingress.matching import covers
 from navarch.ingress.model import ANY_HOST, Match, PathMatch, PathRewrite, Respond, Rule
-from navarch.ingress.paths import pattern_of, spellings
+from navarch.ingress.paths import needs_pattern, pattern_of, spellings
 from navarch.ingress.upstreams import upstream
 from navarch.ingress.validation import MAX_PROGRAM_SIZE, path_problem, regex_problem
 from navarch.machinery.patterns import compiled
@@ -56,7 +57,7 @@ class Reading:
     """What an Ingress asks for, whatever others do. It does not change once it is made."""
 
     def __init__(self, ingress: Obj, caches: Caches) -> None:
-        self.key, self.seniority = key_of(ingress), seniority(ingress)
+        self.key = key_of(ingress)
         self.source = model.Source("Ingress", *self.key)
         self.values, self.problems, unmet = read_annotations(annotations_of(ingress))
         self.rules: dict[str, dict[Place, Rule]] = {}
@@ -65,12 +66,15 @@ class Reading:
         self.closed = f"{', '.join(unmet)} cannot be enforced" if unmet else ""
         self._substance, self._caches = substance(ingress), caches
         self._programs = 0
+        self.charge = 0
+        """What it takes of its namespace's budget."""
         self._read: list[tuple[Resource, str, Obj | None]] = []
         if f"{PREFIX}cors-allow-origin" in annotations_of(ingress) and "cors-allow-origin" not in self.values:
             self.values["enable-cors"] = False
         self._access, self._cors = policies.access(self.values, self._basic_auth()), policies.cors(self.values)
         self._read_paths(paths_of(ingress))
         self._read_tls(entries(ingress, "spec", "tls"), issued=annotations_of(ingress).get(ISSUE) == "true")
+        self.charge += 1 + len(self.certificates) + reading_cost((ingress["spec"], self.values), self._programs)
         if self.closed:
             self.problems.insert(0, Problem("Closed", f"all requests get 503: {self.closed}"))
 
@@ -112,9 +116,11 @@ class Reading:
             self.problems.append(Problem("TooLarge", f"paths after the first {taken} are left out"))
         if taken < len(paths) or len(paths) * guards > MAX_GUARDS:
             self.closed = "the Ingress is too large; split it"
+        self.charge += taken * (2 if self.guarded else 1) + min(taken * guards, MAX_GUARDS) // 5
         for host, path in paths[:taken]:
             try:
                 place, match = self._match(path)
+                self.charge += 1 + len(match.value) // 25 if needs_pattern(match) else 0
                 self.rules.setdefault(host, {}).setdefault(place, self._rule(place, match, path["backend"]))
             except ValueError as error:
                 self.problems.append(Problem("InvalidPath", f"{path.get('path')!r} of {host} is left out: {error}"))

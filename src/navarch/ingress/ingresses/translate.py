@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Iterable
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
 from navarch.controlloop.plan import Caches
-from navarch.ingress.gateway.fields import Problem
+from navarch.ingress.budget import MAX_RULES, OVER_BUDGET
+from navarch.ingress.gateway.fields import Problem, seniority
 from navarch.ingress.ingresses.hosts import Host, merge
 from navarch.ingress.ingresses.reading import Reading
 from navarch.ingress.model import ANY_HOST, Access, Listener, RouteTable, Rule, Server, Source, VirtualHost
@@ -32,6 +33,8 @@ class Translation:
     listeners: tuple[Listener, ...] = ()
     readings: dict[Key, Reading] = field(default_factory=dict)
     hosts: dict[str, Host] = field(default_factory=dict)
+    left_out: tuple[Key, ...] = ()
+    """The Ingresses for which their namespaces have no budget left."""
 
     def problems(self) -> dict[Key, list[Problem]]:
         found = {key: list(dict.fromkeys(each.problems)) for key, each in self.readings.items()}
@@ -41,7 +44,7 @@ class Translation:
         if not all(_copying(self.hosts)):
             for reading in self.hosts[ANY_HOST].readings:
                 found[reading.key].insert(0, _NOT_COPIED)
-        return found
+        return found | {key: [OVER_BUDGET] for key in self.left_out}
 
 
 def translate(
@@ -54,11 +57,16 @@ def translate(
     """What has not changed since `last` is kept."""
     last = last or Translation()
     readings: dict[Key, Reading] = {}
-    for ingress in ingresses:
+    spent, left_out = Counter[str](), list[Key]()
+    for ingress in sorted(ingresses, key=seniority):
         old = last.readings.get(key := key_of(ingress))
+        if spent[key.namespace] >= MAX_RULES:
+            left_out.append(key)
+            continue
         readings[key] = old if old and old.is_current(ingress, caches) else Reading(ingress, caches)
+        spent[key.namespace] += readings[key].charge
     by_host = defaultdict[str, list[Reading]](list)
-    for reading in sorted(readings.values(), key=lambda each: each.seniority):
+    for reading in readings.values():
         for name in reading.rules | reading.certificates:
             by_host[name].append(reading)
     hosts: dict[str, Host] = {}
@@ -80,7 +88,7 @@ def translate(
         listeners.append(
             Listener(port=443, transport="tls", servers=servers, http3=options.http3, keep_escaped_slashes=keep)
         )
-    return Translation(tuple(listeners), readings, hosts)
+    return Translation(tuple(listeners), readings, hosts, tuple(left_out))
 
 
 def _copying(hosts: dict[str, Host]) -> Copying:

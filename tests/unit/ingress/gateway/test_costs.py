@@ -1,8 +1,21 @@
 """One tenant's objects can cost only so much, and the others are served all the same."""
 
 import pytest
-from tests.support.gateways import AUTHORITY, TRUST, WEB, caches, gateway, listener, make, route, rule_for, translated
+from tests.support.gateways import (
+    AUTHORITY,
+    TRUST,
+    WEB,
+    caches,
+    gateway,
+    https,
+    listener,
+    make,
+    route,
+    rule_for,
+    translated,
+)
 
+from navarch.ingress.gateway.gateway_status import Reach, statuses
 from navarch.ingress.gateway.references import Reader
 from navarch.ingress.gateway.route_status import policy_entries, route_entries
 from navarch.machinery.types import Obj
@@ -59,3 +72,29 @@ def test_the_authorities_of_a_route_count_once_for_each_port(ports: list[int], s
     wide = route(*({"backendRefs": [WEB | {"port": port}, WEB | {"port": port + 16}]} for port in ports))
     ((_, conditions),) = route_entries(Reader(caches(service, BUNDLE, policy(1))), "HTTPRoute", wide)
     assert said in conditions[1]["message"]
+
+
+def test_a_namespace_over_its_budget_loses_its_youngest_routes_and_nobody_else_does() -> None:
+    front = gateway(listener(allowedRoutes={"namespaces": {"from": "All"}}))
+    large = [route(PATHS, PATHS, name=f"r{i:02}", hostnames=HOSTS) for i in reversed(range(22))]
+    other = route(namespace="far", parentRefs=[{"name": "front", "namespace": "default"}])
+    made = translated(front, *large, other)
+    assert sorted(each.name for each in made.left_out) == ["r20", "r21"]
+    assert rule_for(made).source.namespace == "far"
+
+
+def test_5000_ordinary_routes_fit() -> None:
+    rules = [{"matches": [{"path": {"type": "PathPrefix", "value": path}}]} for path in ("/", "/api", "/static")]
+    routes = [route(*rules, name=f"r{i}", hostnames=[f"r{i}.test"]) for i in range(5000)]
+    assert list(translated(gateway(listener(), https()), *routes).placement.counts.values()) == [5000, 5000]
+
+
+def test_listener_sets_have_a_budget_and_their_tables_stay_small() -> None:
+    front = gateway(allowedListeners={"namespaces": {"from": "Same"}})
+    groups = {f"s{i:02}": [https(f"l{n}", hostname=f"l{n}.s{i}.test") for n in range(50)] for i in range(21)}
+    sets = [make("ListenerSet", name, parentRef={"name": "front"}, listeners=own) for name, own in groups.items()]
+    made = translated(front, *sets)
+    said = [each["conditions"][0]["reason"] for each in statuses(front, sets, made, Reach([], None), 0)]
+    assert said[-2:] == ["Accepted", "OverBudget"]
+    assert [len(each.handler.hosts) for each in made.listeners[-1].servers] == [2] * 1000
+    assert rule_for(made, "l0.s0.test", "l1.s0.test").action.status == 421

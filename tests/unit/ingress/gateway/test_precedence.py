@@ -4,6 +4,7 @@ import itertools
 import random
 from fnmatch import fnmatch
 
+import pytest
 from tests.support.gateways import SECRET, SERVICE, gateway, https, listener, make, route, rule_for, secret, translated
 
 from navarch.ingress.gateway.dependencies import changes
@@ -96,7 +97,9 @@ def random_object(rng: random.Random) -> Obj:
     return rng.choice([*[made] * 6, front, more, SERVICE, make("Service", "web"), SECRET, secret(b"", b"")])
 
 
-def test_a_translation_that_is_kept_up_to_date_is_like_a_new_one() -> None:
+@pytest.mark.parametrize("budget", [10, 1000])
+def test_a_translation_that_is_kept_up_to_date_is_like_a_new_one(budget: int, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("navarch.ingress.gateway.placement.MAX_RULES", budget)
     rng, objects, kept = random.Random(0), {}, translated()
     for _ in range(600):
         obj = random_object(rng)
@@ -109,3 +112,9 @@ def test_a_translation_that_is_kept_up_to_date_is_like_a_new_one() -> None:
             kept = translated(*objects.values(), last=kept, changed=changed)
         fresh = translated(*objects.values())
         assert (kept.listeners, kept.placement.counts) == (fresh.listeners, fresh.placement.counts)
+        assert kept.left_out == fresh.left_out
+
+
+def test_an_http_route_and_a_grpc_route_share_a_host() -> None:
+    made = translated(route(), route({"matches": [{"method": {"service": "shop.Cart"}}]}, kind="GRPCRoute"))
+    assert [rule_for(made, path=path).source.kind for path in ("/", "/shop.Cart/Add")] == ["HTTPRoute", "GRPCRoute"]

@@ -134,3 +134,14 @@ def test_an_ingress_is_told_why_it_has_no_certificate(secret: str, issue: str, s
     asking = secured(ingress(), secret)
     asking["metadata"]["annotations"][ISSUE] = issue
     assert said in str(translated(asking).problems())
+
+
+def test_a_namespace_over_its_budget_loses_its_youngest_ingresses_and_nobody_else_does() -> None:
+    ranges = ",".join(f"192.0.2.{i}/32" for i in range(200))
+    large = [ingress(f"a{i:02}", f"h{i}.test/", whitelist_source_range=ranges) for i in reversed(range(11))]
+    for each in large:
+        each["spec"]["rules"] *= 100
+    far = SERVICE | {"metadata": {"name": "web", "namespace": "far"}}
+    made = translated(*large, ingress("far/z"), far)
+    assert told(made) == ["a10 OverBudget"]
+    assert [answer(made, url) for url in ("h9.test/", "h10.test/", "app.test/")] == ["web", 404, "web"]
