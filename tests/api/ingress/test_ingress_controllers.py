@@ -11,6 +11,7 @@ from tests.support.hollow import until
 from tests.support.ingresses import ingress, secured
 from tests.support.outside import Outside
 
+from navarch.client import resources
 from navarch.client.informer import InformerFactory
 from navarch.cluster.certificates import Authority
 from navarch.controlloop.loop import ControllerLoop
@@ -52,6 +53,14 @@ async def test_an_ingress_of_a_retired_form_from_its_address_to_the_end_of_its_c
             issued = await api.until(f"{CORE}/secrets/tls", bool)
             leaf = x509.load_pem_x509_certificate(base64.b64decode(issued["data"]["tls.crt"]))
             leaf.verify_directly_issued_by(x509.load_pem_x509_certificate(public["data"]["ca.crt"].encode()))
+            second = ingress("b", "b.test/")
+            for name, served in (("nginx", True), ("other", False), ("nginx", True)):
+                second["spec"]["ingressClassName"] = name
+                await client.patch(resources.INGRESSES, "b", second, "default", type="apply", field_manager="test")
+                await until(f"it is of {name}", lambda served=served: ("b.test" in repr(outside.published)) == served)
+            await api.good("DELETE", f"{INGRESSES}/b")
+            await until("it is gone", lambda: "b.test" not in repr(outside.published))
+            assert "app.test" in repr(outside.published)
             await api.good("DELETE", f"{CLASSES}/nginx")
             await api.until(f"{INGRESSES}/a", lambda found: "192.0.2.1" not in str(found))
             await until("the proxy is gone", lambda: not outside.published)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from typing import Any, NamedTuple
 
 from navarch.api.objects import annotations_of
@@ -11,7 +11,7 @@ from navarch.controlloop.plan import Action, Caches, Controller, Plan, RecordEve
 from navarch.ingress.gateway.controller import PUBLISH_PAUSE, WRITE_PAUSE, Deployer
 from navarch.ingress.gateway.fields import Problem, entries, part
 from navarch.ingress.ingresses.annotations import PREFIX
-from navarch.ingress.ingresses.reading import ISSUING, paths_of
+from navarch.ingress.ingresses.reading import ISSUING, paths_of, substance
 from navarch.ingress.ingresses.translate import Translation, translate
 from navarch.ingress.model import CONTROLLER, Proxies, Proxy
 from navarch.ingress.options import options_of
@@ -29,7 +29,7 @@ def controllers(proxies: Proxies, deployer: Deployer) -> list[Controller[Any]]:
     return [publisher, ProxyController(publisher, deployer), StatusController(publisher, deployer)]
 
 
-def ingresses_of(ingress_class: Obj, caches: Caches) -> list[Obj]:
+def ingresses_of(ingress_class: Obj, caches: Caches, among: Iterable[Key] | None = None) -> list[Obj]:
     """Returns the Ingresses that we serve for a class. Those that name none belong to the newest default class."""
     if part(ingress_class, "spec").get("controller") != CONTROLLER:
         return []
@@ -37,7 +37,8 @@ def ingresses_of(ingress_class: Obj, caches: Caches) -> list[Obj]:
     defaults = [each for each in classes if annotations_of(each).get(_IS_DEFAULT) == "true"]
     default = max(defaults, key=lambda each: each["metadata"]["creationTimestamp"], default=None)
     name, default_name = key_of(ingress_class).name, default and key_of(default).name
-    return [each for each in caches[INGRESSES].list() if (class_name(each) or default_name) == name]
+    found = caches[INGRESSES].list() if among is None else [caches[INGRESSES].get(*key) for key in among]
+    return [each for each in found if each and (class_name(each) or default_name) == name]
 
 
 def class_name(ingress: Obj) -> str:
@@ -60,24 +61,33 @@ class Publisher:
 
     def __init__(self, proxies: Proxies, deployer: Deployer) -> None:
         self.watches: Sequence[Watch] = (
-            Watch(INGRESS_CLASSES, lambda old, new, caches: [key_of(new or old or {}), *_our_classes(caches)]),
-            Watch(INGRESSES, lambda old, new, caches: _our_classes(caches), {_BY_REFERENCE: _references}),
-            Watch(SERVICES, _if_named),
-            Watch(SECRETS, _if_named),
+            Watch(INGRESS_CLASSES, self._class_changed),
+            Watch(INGRESSES, self._ingress_changed, {_BY_REFERENCE: _references}),
+            Watch(SERVICES, self._reference_changed),
+            Watch(SECRETS, self._reference_changed),
         )
         self._proxies, self._deployer = proxies, deployer
         self._last: dict[Key, Translated] = {}
+        self._changed: dict[Key, set[Key]] = {}
+        """For each class of `_last` that is out of date, the Ingresses to read again."""
 
     def observe(self, key: Key, caches: Caches) -> Translated | None:
         found = caches[INGRESS_CLASSES].get(*key)
         if found is None:
             return None
-        last = self._last[key].translation if key in self._last else None
-        made = translate(key.name, ingresses_of(found, caches), caches, last, options_of(found))
+        last, changed = self._last.get(key), self._changed.get(key)
+        if last and changed is None:
+            return last
+        ingresses = ingresses_of(found, caches, changed)
+        made = translate(
+            key.name, ingresses, caches, last.translation if last else None, options_of(found), changed or ()
+        )
         proxy = Proxy(key=self._deployer.proxy_key(found), listeners=made.listeners) if made.readings else None
         return Translated(key, made, proxy)
 
     def reconcile(self, observed: Translated, now: float) -> Plan:
+        if observed is self._last.get(observed.key):
+            return Plan(reasons=["nothing has changed for the proxy"])
         return Plan([Run("publish", (observed,))], debounce=observed.pause(PUBLISH_PAUSE))
 
     def publish(self, new: Translated) -> None:
@@ -86,11 +96,32 @@ class Publisher:
             self.forget(new.key)
         if new.proxy:
             self._proxies.publish(new.proxy)
-        self._last[new.key] = new
+            self._last[new.key] = new
+            self._changed.pop(new.key, None)
 
     def forget(self, key: Key) -> None:
+        self._changed.pop(key, None)
         if (last := self._last.pop(key, None)) and last.proxy:
             self._proxies.withdraw(last.proxy.key)
+
+    def _class_changed(self, old: Obj | None, new: Obj | None, caches: Caches) -> list[Key]:
+        self._outdate(caches[INGRESSES].list())
+        return [key_of(new or old or {}), *_our_classes(caches)]
+
+    def _ingress_changed(self, old: Obj | None, new: Obj | None, caches: Caches) -> list[Key]:
+        if not (old and new and substance(old) == substance(new)):
+            self._outdate([new or old or {}])
+        return _our_classes(caches)
+
+    def _reference_changed(self, old: Obj | None, new: Obj | None, caches: Caches) -> list[Key]:
+        naming = caches[INGRESSES].by_index(_BY_REFERENCE, str(key_of(new or old or {})))
+        self._outdate(naming)
+        return _our_classes(caches) if naming else []
+
+    def _outdate(self, ingresses: Iterable[Obj]) -> None:
+        if keys := set(map(key_of, ingresses)):
+            for each in self._last:
+                self._changed.setdefault(each, set()).update(keys)
 
 
 class Observed(NamedTuple):
@@ -188,7 +219,3 @@ def _references(ingress: Obj) -> set[str]:
     names += [each.get("secretName") for each in entries(ingress, "spec", "tls")]
     names.append(annotations_of(ingress).get(f"{PREFIX}auth-secret", "").strip().rpartition("/")[2])
     return {str(Key(key_of(ingress).namespace, name)) for name in names if name}
-
-
-def _if_named(old: Obj | None, new: Obj | None, caches: Caches) -> list[Key]:
-    return _our_classes(caches) if caches[INGRESSES].by_index(_BY_REFERENCE, str(key_of(new or old or {}))) else []

@@ -64,11 +64,10 @@ class Reading:
         self.certificates: dict[str, model.Certificate | None] = {}
         self.secret_names: dict[str, str] = {}
         self.closed = f"{', '.join(unmet)} cannot be enforced" if unmet else ""
-        self._substance, self._caches = substance(ingress), caches
+        self._caches = caches
         self._programs = 0
         self.charge = 0
         """What it takes of its namespace's budget."""
-        self._read: list[tuple[Resource, str, Obj | None]] = []
         if f"{PREFIX}cors-allow-origin" in annotations_of(ingress) and "cors-allow-origin" not in self.values:
             self.values["enable-cors"] = False
         self._access, self._cors = policies.access(self.values, self._basic_auth()), policies.cors(self.values)
@@ -82,14 +81,8 @@ class Reading:
     def guarded(self) -> bool:
         return bool(self.closed or (self._access and policies.keeps_out(self._access)))
 
-    def is_current(self, ingress: Obj, caches: Caches) -> bool:
-        return self._substance == substance(ingress) and all(
-            caches[resource].get(self.key.namespace, name) is seen for resource, name, seen in self._read
-        )
-
     def _get(self, resource: Resource, name: str) -> Obj:
         found = self._caches[resource].get(self.key.namespace, name)
-        self._read.append((resource, name, found))
         if found is None:
             raise ValueError(f'{resource.plural} "{name}" not found in namespace {self.key.namespace}')
         return found

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
@@ -28,6 +28,14 @@ class Copying(NamedTuple):
     default: bool = True
 
 
+class Member(NamedTuple):
+    """An Ingress of the class, whether it is served or not."""
+
+    seniority: tuple[str, str]
+    key: Key
+    ingress: Obj
+
+
 @dataclass(frozen=True, slots=True)
 class Translation:
     listeners: tuple[Listener, ...] = ()
@@ -35,6 +43,7 @@ class Translation:
     hosts: dict[str, Host] = field(default_factory=dict)
     left_out: tuple[Key, ...] = ()
     """The Ingresses for which their namespaces have no budget left."""
+    members: tuple[Member, ...] = ()
 
     def problems(self) -> dict[Key, list[Problem]]:
         found = {key: list(dict.fromkeys(each.problems)) for key, each in self.readings.items()}
@@ -53,18 +62,22 @@ def translate(
     caches: Caches,
     last: Translation | None = None,
     options: Options = Options(),
+    changed: Collection[Key] = (),
 ) -> Translation:
-    """What has not changed since `last` is kept."""
+    """Adds `ingresses` to those of `last`, of which the `changed` are dropped first."""
     last = last or Translation()
+    members = [each for each in last.members if each.key not in changed]
+    members += [Member(seniority(each), key_of(each), each) for each in ingresses]
+    members.sort(key=lambda each: each.seniority)
     readings: dict[Key, Reading] = {}
     spent, left_out = Counter[str](), list[Key]()
-    for ingress in sorted(ingresses, key=seniority):
-        old = last.readings.get(key := key_of(ingress))
+    for _, key, ingress in members:
         if spent[key.namespace] >= MAX_RULES:
             left_out.append(key)
             continue
-        readings[key] = old if old and old.is_current(ingress, caches) else Reading(ingress, caches)
-        spent[key.namespace] += readings[key].charge
+        old = None if key in changed else last.readings.get(key)
+        readings[key] = reading = old or Reading(ingress, caches)
+        spent[key.namespace] += reading.charge
     by_host = defaultdict[str, list[Reading]](list)
     for reading in readings.values():
         for name in reading.rules | reading.certificates:
@@ -88,7 +101,7 @@ def translate(
         listeners.append(
             Listener(port=443, transport="tls", servers=servers, http3=options.http3, keep_escaped_slashes=keep)
         )
-    return Translation(tuple(listeners), readings, hosts, tuple(left_out))
+    return Translation(tuple(listeners), readings, hosts, tuple(left_out), tuple(members))
 
 
 def _copying(hosts: dict[str, Host]) -> Copying:
