@@ -20,7 +20,7 @@ from navarch.ingress.model import Proxies, Proxy
 from navarch.machinery.names import label_value, parse_ip
 from navarch.machinery.types import Key, Obj, key_of
 
-PUBLISH_PAUSE = 3e-6
+PUBLISH_PAUSE = 1e-5  # less than Envoy needs to take the round in
 WRITE_PAUSE = 3e-4
 """Seconds for each route of a Gateway, in which changes are gathered after a round: it is longer the more there are."""
 
@@ -111,6 +111,8 @@ class Publisher(Dependent):
         return self.current(key, caches) if caches[GATEWAYS].get(*key) else None
 
     def reconcile(self, observed: Translated, now: float) -> Plan:
+        if observed is self._last.get(observed.key):
+            return Plan(reasons=["nothing has changed for the proxy"])
         return observed.plan([Run("publish", (observed,))], PUBLISH_PAUSE)
 
     def publish(self, new: Translated) -> None:

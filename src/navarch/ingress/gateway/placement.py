@@ -53,8 +53,9 @@ def place(
     last: Placement,
     changed: AbstractSet[Read],
 ) -> Placement:
-    by_host = {source: dict(hosts) for source, hosts in last.by_host.items() if hosts}
-    new = Placement(parents, client_certificate, dict(last.routes), by_host, dict(last.counts), dict(last.reads))
+    # `copy` stays fast where entries were deleted; `dict` does not.
+    by_host = {source: hosts.copy() for source, hosts in last.by_host.items() if hosts}
+    new = Placement(parents, client_certificate, last.routes.copy(), by_host, last.counts.copy(), last.reads.copy())
     new.spent.update(last.spent)
     new.left_out.update(last.left_out)
     stale = {each for each in changed if isinstance(each, Ref) and each.kind in ROUTES}
