@@ -77,6 +77,9 @@ def _bootstrap(settings: Bootstrap) -> Obj:
             "listeners": [_status_listener(settings)],
             "clusters": [_xds_cluster(settings), {"name": "admin", "load_assignment": admin_endpoints}],
         },
+        # A cluster gets its counters, and its part in each worker, with its first request.
+        "deferred_stat_options": {"enable_deferred_creation_stats": True},
+        "cluster_manager": {"enable_deferred_cluster_creation": True},
         "layered_runtime": {"layers": [{"name": "static", "static_layer": RUNTIME}]},
         "overload_manager": {"resource_monitors": [connections]},
     }
