@@ -28,7 +28,7 @@ class Resource(NamedTuple):
 
 
 Snapshot: TypeAlias = Mapping[str, Mapping[str, Resource]]
-"""Type -> name -> resource. A snapshot never changes."""
+"""Type -> name -> resource. A snapshot never changes, and shares with the one before each type that is the same."""
 
 
 class Snapshots:
@@ -38,15 +38,20 @@ class Snapshots:
         self.latest: Snapshot = {kind: {} for kind in TYPES}
         self._translator, self._slices_of = Translator(address), slices_of
         self._upstreams: dict[str, Upstream] = {}
+        self._messages: dict[str, dict[str, Obj]] = {}
         self._hosts: dict[str, dict[int, bytes]] = {}
         """The encoded virtual hosts of each table, by the ids of their messages, which `latest` keeps alive."""
 
     def set_model(self, proxy: Proxy) -> None:
         made, known = self._translator.translate(proxy), self.latest[ENDPOINTS]
         messages = {CLUSTER: made.clusters, LISTENER: made.listeners, SECRET: made.secrets, ROUTES: made.routes}
-        endpoints = {name: known.get(name) or self._endpoints(name, each) for name, each in made.upstreams.items()}
-        self.latest = {kind: self._resources(kind, each) for kind, each in messages.items()} | {ENDPOINTS: endpoints}
-        self._upstreams = made.upstreams
+        new = {kind: self._resources(kind, each) for kind, each in messages.items() if each != self._messages.get(kind)}
+        if CLUSTER in new:
+            new[ENDPOINTS] = {
+                name: known.get(name) or self._endpoints(name, each) for name, each in made.upstreams.items()
+            }
+        self.latest = {**self.latest, **new}
+        self._messages, self._upstreams = messages, made.upstreams
         self._hosts = {name: self._hosts[name] for name in made.routes}
 
     def refresh(self, service: Key) -> bool:

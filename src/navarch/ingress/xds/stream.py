@@ -38,14 +38,31 @@ class _Subscription:
     """The names in that response."""
     refused: set[str] = field(default_factory=set)
     """The names whose last version was in a response that Envoy refused. It goes on with the one before."""
+    complete: Mapping[str, Resource] | None = None
+    """A snapshot's resources that are all in `versions`, and so need not be compared again until that changes."""
 
     @property
     def idle(self) -> bool:
         return self.opened and not self.awaited
 
     def has(self, wanted: Mapping[str, Resource]) -> bool:
-        same = all(self.versions.get(name) == each.version for name, each in wanted.items())
-        return same and not self.awaited and self.refused.isdisjoint(wanted)
+        return not self.awaited and not self.lacking(wanted) and wanted.keys().isdisjoint(self.refused)
+
+    def note(self, versions: Mapping[str, str], removed: Collection[str] = ()) -> None:
+        """The one way to change `versions`."""
+        for name in removed:
+            self.versions.pop(name, None)
+        self.versions.update(versions)
+        if versions or removed:
+            self.complete = None
+
+    def lacking(self, wanted: Mapping[str, Resource]) -> dict[str, Resource]:
+        if wanted is self.complete:
+            return {}
+        found = {name: each for name, each in wanted.items() if self.versions.get(name) != each.version}
+        if not found:
+            self.complete = wanted
+        return found
 
 
 class DeltaStream:
@@ -65,10 +82,8 @@ class DeltaStream:
         too_long = any(len(name) + len(version) > MAX_NAME_LENGTH for name, version in added.items())
         if too_long or len(added) + len(subscription.versions) > MAX_NAMES:
             raise ValueError("too many resources, or too long a name")
-        for name in request.get("resource_names_unsubscribe", ()):
-            subscription.versions.pop(name, None)
         added.pop("*", None)
-        subscription.versions |= added
+        subscription.note(added, request.get("resource_names_unsubscribe", ()))
         subscription.opened = True
         if not subscription.awaited or request.get("response_nonce") != subscription.awaited:
             return ""
@@ -79,7 +94,7 @@ class DeltaStream:
             return ""
         subscription.refused.update(subscription.sent)
         if kind == SECRET and len(subscription.sent) > 1:  # Envoy stops at the bad one, so each is sent again, alone.
-            subscription.versions |= dict.fromkeys(subscription.versions.keys() & subscription.sent, "")
+            subscription.note(dict.fromkeys(subscription.versions.keys() & subscription.sent, ""))
         return _refusal(kind, request["error_detail"])
 
     def has(self, snapshot: Snapshot) -> bool:
@@ -103,10 +118,10 @@ class DeltaStream:
         for response in self._send(CLUSTER, target[CLUSTER]):
             self._target = target
             # A cluster that is replaced waits for its endpoints, without asking for them again.
-            endpoints.versions |= dict.fromkeys(response.resources.keys() & endpoints.versions.keys(), "")
+            endpoints.note(dict.fromkeys(response.resources.keys() & endpoints.versions.keys(), ""))
             yield response
         for kind in (ENDPOINTS, SECRET):  # these never wait for anything else
-            yield from self._send(kind, {**target[kind], **latest[kind]})
+            yield from self._send(kind, latest[kind] if target is latest else {**target[kind], **latest[kind]})
         if clusters.idle and not listeners.awaited and not routes.awaited:
             gone = sorted(listeners.versions.keys() - target[LISTENER].keys())
             yield from self._send(LISTENER, target[LISTENER], gone)
@@ -118,16 +133,13 @@ class DeltaStream:
         subscription, wants_all = self._subscriptions[kind], kind in (CLUSTER, LISTENER)
         if not subscription.idle:
             return
-        has = subscription.versions
-        due = {name: each for name, each in wanted.items() if has.get(name) != each.version}
+        due = subscription.lacking(wanted)
         if not wants_all:
-            due = {name: each for name, each in due.items() if name in has}
+            due = {name: each for name, each in due.items() if name in subscription.versions}
         if kind == SECRET and (suspects := subscription.refused & due.keys()):
             due = {min(suspects): due[min(suspects)]}
         if due or removed or (wants_all and not subscription.answered):
-            has.update((name, each.version) for name, each in due.items())
-            for name in removed:
-                del has[name]
+            subscription.note({name: each.version for name, each in due.items()}, removed)
             self._nonce += 1
             subscription.awaited, subscription.answered, subscription.sent = str(self._nonce), True, list(due)
             yield Response(kind, due, removed, subscription.awaited)
