@@ -58,7 +58,8 @@ TLS_ROUTES = Resource("gateway.networking.k8s.io", "v1", "tlsroutes")
 TCP_ROUTES = Resource("gateway.networking.k8s.io", "v1", "tcproutes")
 UDP_ROUTES = Resource("gateway.networking.k8s.io", "v1", "udproutes")
 BACKEND_TLS_POLICIES = Resource("gateway.networking.k8s.io", "v1", "backendtlspolicies")
-REFERENCE_GRANTS = Resource("gateway.networking.k8s.io", "v1", "referencegrants")
+REFERENCE_GRANTS = Resource("gateway.networking.k8s.io", "v1beta1", "referencegrants")
+"""Charts bring definitions from before Gateway API 1.5, which have no `v1` of this kind."""
 
 
 def pod_groups() -> Resource:

@@ -22,15 +22,17 @@ BASE = f"/apis/{GROUP}/v1/namespaces/default"
 FRONT, ROUTE, SET = f"{BASE}/gateways/front", f"{BASE}/httproutes/web", f"{BASE}/listenersets/more"
 
 
-async def define(api: Rig, kind: str) -> None:
+async def define(api: Rig, kind: str, served: str = "v1") -> None:
     anything = {"openAPIV3Schema": {"type": "object", "x-kubernetes-preserve-unknown-fields": True}}
     plural = RESOURCES[kind].plural
-    crd = definition(version(schema=anything, subresources={"status": {}}), kind=kind, group=GROUP, plural=plural)
+    crd = definition(
+        version(served, schema=anything, subresources={"status": {}}), kind=kind, group=GROUP, plural=plural
+    )
     crd["metadata"] = {"name": f"{plural}.{GROUP}", "annotations": {"api-approved.kubernetes.io": "unapproved"}}
     crd["spec"]["scope"] = "Namespaced" if RESOURCES[kind].namespaced else "Cluster"
     url = f"{DEFINITIONS}/{plural}.{GROUP}?fieldManager=test&force=true"
     await api.good("PATCH", url, crd, "application/apply-patch+yaml")
-    await api.until(f"/apis/{GROUP}/v1/{plural}", bool)
+    await api.until(f"/apis/{GROUP}/{served}/{plural}", bool)
 
 
 async def create(api: Rig, *objects: Obj) -> None:
@@ -78,6 +80,20 @@ async def test_a_route_follows_its_service_and_its_gateway_beside_another_contro
         await api.good("DELETE", FRONT)
         await api.until(ROUTE, lambda obj: obj["status"]["parents"] == [theirs])
         await until("the proxy is withdrawn", lambda: not outside.published)
+
+
+async def test_grants_count_under_the_definition_of_an_older_bundle() -> None:
+    far = route({"backendRefs": [{"name": "web", "namespace": "kube-public", "port": 80}]})
+    ends = {
+        "from": [{"group": GROUP, "kind": "HTTPRoute", "namespace": "default"}],
+        "to": [{"group": "", "kind": "Service"}],
+    }
+    grant = make("ReferenceGrant", "web", "kube-public", **ends) | {"apiVersion": f"{GROUP}/v1beta1"}
+    async with running(gateway(), far) as (api, outside):
+        await define(api, "ReferenceGrant", "v1beta1")
+        await create(api, make("Service", "web", "kube-public", **SERVICE["spec"]))
+        await api.good("POST", f"/apis/{GROUP}/v1beta1/namespaces/kube-public/referencegrants", grant)
+        await outside.does("Forward")
 
 
 async def test_a_kind_may_come_late_and_go() -> None:
