@@ -7,8 +7,9 @@ from dataclasses import replace
 from typing import NamedTuple
 
 from navarch.ingress.gateway.fields import Problem
+from navarch.ingress.ingresses.challenges import ACME
 from navarch.ingress.ingresses.parameters import refuse_hidden_steps, refuse_lookalikes
-from navarch.ingress.ingresses.reading import ACME, DEFAULT, Place, Reading
+from navarch.ingress.ingresses.reading import DEFAULT, Place, Reading
 from navarch.ingress.model import (
     Backend,
     Forward,

@@ -18,6 +18,7 @@ from navarch.ingress.certificates import read_certificate
 from navarch.ingress.gateway.fields import Problem, check, entries, part
 from navarch.ingress.ingresses import policies
 from navarch.ingress.ingresses.annotations import PREFIX, read_annotations
+from navarch.ingress.ingresses.challenges import is_challenge
 from navarch.ingress.issuer import ISSUE
 from navarch.ingress.matching import covers
 from navarch.ingress.model import ANY_HOST, Match, PathMatch, PathRewrite, Respond, Rule
@@ -27,7 +28,6 @@ from navarch.ingress.validation import MAX_PROGRAM_SIZE, path_problem, regex_pro
 from navarch.machinery.patterns import compiled
 from navarch.machinery.types import Obj, key_of
 
-ACME = "/.well-known/acme-challenge/"
 ISSUING = "Issuing"
 """The reason of the one problem that passes by itself."""
 MAX_PATHS = 1000
@@ -166,12 +166,12 @@ class Reading:
         rule = Rule(source=source, match=Match(path=match), action=Respond(503, self.closed))
         if self.closed:
             return rule
-        if re.fullmatch(re.escape(ACME) + r"[\w-]+", place.path):  # cert-manager may add a challenge to any Ingress
-            return replace(rule, action=self._forward(backend, None))
+        if is_challenge(place.path):  # cert-manager may add a challenge to any Ingress
+            return replace(rule, action=self._forward(backend, {}, None))
         prefix = self.values.get("x-forwarded-prefix")
         return replace(
             rule,
-            action=policies.redirect(self.values) or self._forward(backend, self._rewrite(place, match)),
+            action=policies.redirect(self.values) or self._forward(backend, self.values, self._rewrite(place, match)),
             request_headers=model.HeaderChanges(set=(("x-forwarded-prefix", prefix),)) if prefix else None,
             cors=self._cors,
             access=self._access,
@@ -185,8 +185,8 @@ class Reading:
         value = re.sub(r"\$(\d)", lambda found: rf"\{found[1]}" if int(found[1]) <= groups else "", target)
         return PathRewrite("regex" if "\\" in value else "full", value or "/")
 
-    def _forward(self, backend: Obj, rewrite: PathRewrite | None) -> model.Action:
-        values, port = self.values, part(backend, "service", "port")
+    def _forward(self, backend: Obj, values: Obj, rewrite: PathRewrite | None) -> model.Action:
+        port = part(backend, "service", "port")
         protocol = values.get("backend-protocol", "http")
         try:
             check("" if backend.get("service") else "resource backends are not supported; name a Service")

@@ -10,6 +10,7 @@ from typing import NamedTuple
 from navarch.controlloop.plan import Caches
 from navarch.ingress.budget import MAX_RULES, OVER_BUDGET
 from navarch.ingress.gateway.fields import Problem, seniority
+from navarch.ingress.ingresses.challenges import fold_challenges
 from navarch.ingress.ingresses.hosts import Host, merge
 from navarch.ingress.ingresses.reading import Reading
 from navarch.ingress.model import ANY_HOST, Access, Listener, RouteTable, Rule, Server, Source, VirtualHost
@@ -132,4 +133,4 @@ def _table(name: str, hosts: dict[str, VirtualHost], copying: Copying, *, has_de
         rest = hostless if host.hostname.startswith("*.") else default
         return VirtualHost(host.hostname, host.rules + rest) if rest and host.hostname != ANY_HOST else host
 
-    return RouteTable(name, tuple(completed(each) for each in hosts.values() if each.rules))
+    return fold_challenges(RouteTable(name, tuple(completed(each) for each in hosts.values() if each.rules)))
