@@ -97,7 +97,7 @@ def lines(findings: Sequence[Finding]) -> Iterator[str]:
     for _, alike in groupby(findings, lambda finding: finding._replace(check="")):
         finding, *others = alike
         result = finding.result.upper() if finding.result == "failed" else finding.result
-        also = ", ".join(other.check for other in others if other.check != finding.check)
+        also = ", ".join(dict.fromkeys(other.check for other in others if other.check != finding.check))
         yield f"{result:<7}  {finding.check:<{width}}  {finding.reason}" + (f" (also: {also})" if also else "")
         for more in (*finding.details, *([f"remedy: {finding.remedy}"] if finding.remedy else ())):
             yield " " * (width + 11) + more

@@ -117,8 +117,15 @@ def ingress_classes(caches: FactCaches, host: str) -> Iterator[Entrance | Findin
             key = key_of(ingress)
             source = Source("Ingress", *key)
             if key not in problems:
-                yield _left_out(source, "it has no class of Navarch's", f"set spec.ingressClassName to {CLASS}")
+                yield _left_out(source, "it has no class of Navarch's", _how_to_get_a_class(caches))
             yield from (_left_out(source, each.message) for each in problems.get(key, ()))
+
+
+def _how_to_get_a_class(caches: FactCaches) -> str:
+    for each in caches[INGRESS_CLASSES].list():
+        if each["spec"].get("controller") == CONTROLLER:
+            return f"set spec.ingressClassName to {key_of(each).name}"
+    return f"it takes an IngressClass of the controller {CONTROLLER}, in a cluster of `navarch up`"
 
 
 def refused_routes(caches: FactCaches, host: str) -> Iterator[Finding]:

@@ -87,6 +87,9 @@ def shop() -> Iterator[Cluster]:
         )
         for name, node in (("proxy", "hollow-0"), ("web", "hollow-1"), ("db", "hollow-1")):
             client.create(pod(name, nodeName=node) | {"metadata": {"name": name, "labels": {"app": name}}})
+        stuck = {"name": "stuck", "labels": {"app": "proxy"}, "annotations": {"navarch.hollow/ready": "false"}}
+        client.create(pod("stuck", nodeName="hollow-1") | {"metadata": stuck})
+        client.wait(lambda: client.get("pods", "stuck")["status"]["phase"] == "Running", 60)
 
         def ready(name: str) -> bool:
             slices = client.list("endpointslices", labels=f"kubernetes.io/service-name={name}")
@@ -101,6 +104,7 @@ def shop() -> Iterator[Cluster]:
     [
         ("http://web.local/cart/1", 0, "pod default/web port 8080"),
         ("192.0.2.1 -X put -H 'A: b' -H 'Host: WEB.local:80'", 0, "100% go to port 80 of Service default/web"),
+        ("web.local/cart", 0, "pod default/stuck on node hollow-1 runs and is not ready: does a firewall"),
         ("web.local/carts", 1, "no rule for web.local matches GET /carts"),
         ("other.local", 1, "no route has the host other.local"),
         ("web.local:81", 1, "its class nginx does not exist"),
@@ -123,3 +127,10 @@ def test_the_way_of_a_request_is_told(shop: Cluster, asked: str, status: int, to
     assert told in done.output
     assert done.exit_code == status
     assert ("remedy: " in done.output) == (status == 1)
+
+
+def test_a_cluster_without_proxies_says_so() -> None:
+    with Cluster() as cluster:
+        cluster.client.create(ingress("web", "navarch"))
+        done = CliRunner().invoke(command, ["url", "web.local"], env={"KUBECONFIG": str(cluster.kubeconfig)})
+    assert "in a cluster of `navarch up`" in done.output
