@@ -53,6 +53,13 @@ def test_selectors_and_required_affinity_choose_nodes() -> None:
     assert "2 node(s) didn't match Pod's node affinity/selector" in on.decide(pod(nodeSelector={"disk": "x"})).message
 
 
+def test_a_node_that_a_pod_does_not_name_is_not_called_cordoned_or_tainted() -> None:
+    named = {"matchFields": [{"key": "metadata.name", "operator": "In", "values": ["b"]}]}
+    required = {"requiredDuringSchedulingIgnoredDuringExecution": {"nodeSelectorTerms": [named]}}
+    rows = cycle(node("a"), node("b")).explain(pod(affinity={"nodeAffinity": required}))
+    assert [row[:2] for row in rows] == [("a", "NodeAffinity"), ("b", "")]
+
+
 def test_preferred_affinity_wins_over_balance() -> None:
     on = cycle(node("a", labels={"zone": "east"}), node("b", labels={"zone": "west"}))
     term = {"weight": 80, "preference": {"matchExpressions": [{"key": "zone", "operator": "In", "values": ["west"]}]}}

@@ -412,6 +412,7 @@ class Cycle:
             named = np.zeros(len(alive), bool)
             named[self._slots_of(placement)] = True
             yield "NodeAffinity", [Refusal(alive & ~named, "node(s) didn't satisfy plugin(s) [NodeAffinity]", True)]
+            alive = alive & named  # the node plugins were not asked about the others
         passed = {p.name: mask for p, mask in zip(self.node_plugins, placement.passed, strict=True)}
         ready = {plugin.name: one for plugin, one in prepared}
         for plugin in self.plugins:
