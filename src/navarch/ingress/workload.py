@@ -93,6 +93,8 @@ def _pod_spec(account: str, bootstrap: Bootstrap) -> Obj:
         "automountServiceAccountToken": False,
         "terminationGracePeriodSeconds": LEAVING_SECONDS + DRAIN_SECONDS,
         "enableServiceLinks": False,
+        # The first machine's address leads only to a proxy that runs there.
+        "tolerations": [{"key": "node-role.kubernetes.io/control-plane", "operator": "Exists", "effect": "NoSchedule"}],
         "securityContext": {
             "runAsNonRoot": True,
             "runAsUser": NOBODY,

@@ -1,6 +1,7 @@
 import pytest
+from tests.support.scheduling import cycle, node, pod
 
-from navarch.client.resources import SERVICES
+from navarch.client.resources import DAEMON_SETS, SERVICES
 from navarch.controlloop.plan import Create, Delete, Update
 from navarch.ingress.deployer import Deployed, Deployer, proxy_key
 from navarch.ingress.envoy.bootstrap import Bootstrap
@@ -37,3 +38,9 @@ def test_what_is_no_longer_asked_for_is_taken_away() -> None:
 def test_the_object_of_somebody_else_is_left_alone(proxy: Proxy | None) -> None:
     found = {SERVICES: {"metadata": PROXY.key._asdict(), "spec": {}}}
     assert not DEPLOYER.actions(Deployed(GATEWAY, found), proxy, {}, {})
+
+
+def test_a_proxy_runs_on_a_first_machine_that_keeps_other_pods_off() -> None:
+    on = cycle(node("first", taints=[{"key": "node-role.kubernetes.io/control-plane", "effect": "NoSchedule"}]))
+    spec = deployed().found[DAEMON_SETS]["spec"]["template"]["spec"]
+    assert on.decide(pod(tolerations=spec.get("tolerations"))).node == "first"
