@@ -318,6 +318,7 @@ async def scale(bench: Bench) -> None:
         await asyncio.sleep(0)
     await bench.wait_for_routes(len(keys))
     report.add("scale: all served after, s", time.monotonic() - started)
+    report.add("scale: Envoy unused, MB", resident_mb(bench.envoy.process.pid))
     answers = [await bench.answers(f"http://{HOST}:{bench.port}/first", f"{key.name}.test") for key in keys]
     report.add("scale: routes that fail", answers.count(False))
     before = cpu_seconds(os.getpid())

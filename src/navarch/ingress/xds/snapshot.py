@@ -38,28 +38,43 @@ class Snapshots:
         self.latest: Snapshot = {kind: {} for kind in TYPES}
         self._translator, self._slices_of = Translator(address), slices_of
         self._upstreams: dict[str, Upstream] = {}
+        self._clusters: dict[Key, set[str]] = {}
+        """The names in `_upstreams`, by their Service."""
         self._messages: dict[str, dict[str, Obj]] = {}
         self._hosts: dict[str, dict[int, bytes]] = {}
         """The encoded virtual hosts of each table, by the ids of their messages, which `latest` keeps alive."""
 
     def set_model(self, proxy: Proxy) -> None:
-        made, known = self._translator.translate(proxy), self.latest[ENDPOINTS]
+        made = self._translator.translate(proxy)
         messages = {CLUSTER: made.clusters, LISTENER: made.listeners, SECRET: made.secrets, ROUTES: made.routes}
         new = {kind: self._resources(kind, each) for kind, each in messages.items() if each != self._messages.get(kind)}
         if CLUSTER in new:
-            new[ENDPOINTS] = {
-                name: known.get(name) or self._endpoints(name, each) for name, each in made.upstreams.items()
-            }
+            new[ENDPOINTS] = self._set_upstreams(made.upstreams)
         self.latest = {**self.latest, **new}
-        self._messages, self._upstreams = messages, made.upstreams
+        self._messages = messages
         self._hosts = {name: self._hosts[name] for name in made.routes}
 
     def refresh(self, service: Key) -> bool:
         """Reads the endpoints of a Service again. Returns whether the proxy uses it."""
-        fresh = {name: self._endpoints(name, each) for name, each in self._upstreams.items() if each.service == service}
+        fresh = {name: self._endpoints(name, self._upstreams[name]) for name in self._clusters.get(service, ())}
         if fresh:
             self.latest = {**self.latest, ENDPOINTS: {**self.latest[ENDPOINTS], **fresh}}
         return bool(fresh)
+
+    def _set_upstreams(self, upstreams: dict[str, Upstream]) -> dict[str, Resource]:
+        """Returns their endpoints."""
+        endpoints = dict(self.latest[ENDPOINTS])
+        for name in self._upstreams.keys() - upstreams.keys():
+            service = self._upstreams[name].service
+            self._clusters[service].remove(name)
+            if not self._clusters[service]:
+                del self._clusters[service]
+            del endpoints[name]
+        for name in upstreams.keys() - self._upstreams.keys():
+            self._clusters.setdefault(upstreams[name].service, set()).add(name)
+            endpoints[name] = self._endpoints(name, upstreams[name])
+        self._upstreams = upstreams
+        return endpoints
 
     def _endpoints(self, name: str, upstream: Upstream) -> Resource:
         return self._resource(ENDPOINTS, name, load_assignment(name, upstream, self._slices_of(upstream.service)))

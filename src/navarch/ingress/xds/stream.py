@@ -133,13 +133,15 @@ class DeltaStream:
         subscription, wants_all = self._subscriptions[kind], kind in (CLUSTER, LISTENER)
         if not subscription.idle:
             return
-        due = subscription.lacking(wanted)
+        due = lacking = subscription.lacking(wanted)
         if not wants_all:
             due = {name: each for name, each in due.items() if name in subscription.versions}
         if kind == SECRET and (suspects := subscription.refused & due.keys()):
             due = {min(suspects): due[min(suspects)]}
         if due or removed or (wants_all and not subscription.answered):
             subscription.note({name: each.version for name, each in due.items()}, removed)
+            if len(due) == len(lacking):
+                subscription.complete = wanted
             self._nonce += 1
             subscription.awaited, subscription.answered, subscription.sent = str(self._nonce), True, list(due)
             yield Response(kind, due, removed, subscription.awaited)
