@@ -36,8 +36,13 @@ def test_no_spelling_gets_from_a_guarded_rule_to_an_open_one(site: Site, blue: E
         ingress("c", "/v1:stop", kind="Exact", **guard),
         ingress("d", "/café", kind="ImplementationSpecific", **guard),
         ingress("e", "*.wild.test/", **guard),
+        ingress("f", r"/(?:v2|v3):[[:alpha:]@]{1,9}\+", use_regex="true", **guard),
+        ingress("g", "/büro/(.*)", rewrite_target="/$1", **guard),
+        ingress("h", "/th%C3%A9"),
+        ingress("i", "/thé/a", **guard),
     )
     site.envoy.serve(replace(made.listeners[0], port=site.port))
     assert {site.ask(path).status for path in ("/@me", "/%40me/a", "/v1%3astop", "/caf%C3%A9s")} == {403}
-    assert {site.ask(path).status for path in ("/@men", "/v1:stop/a")} == {200}
+    assert {site.ask(path).status for path in ("/v2:a@+", "/v3%3Aa%2b", "/b%C3%BCro/a", "/th%C3%A9/a")} == {403}
+    assert {site.ask(path).status for path in ("/@men", "/v2:4+", "/v1:stop/a")} == {200}
     assert site.ask("/", {"host": "a.wild.test:+80"}).status == 403

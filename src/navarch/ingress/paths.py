@@ -9,6 +9,17 @@ from navarch.ingress.model import PathMatch
 
 _UNRESERVED = re.compile(r"[A-Za-z0-9._~-]")
 _ESCAPE = "%[0-9A-Fa-f]{2}"
+_REGEX_TOKEN = re.compile(
+    r"""
+      \\Q.*?\\E                                # quoted text
+    | \[\^?\]?(?:\[:\^?\w+:\]|\\.|[^]\\])*+\]  # a class
+    | \(\?(?:P?<\w+>|[\w-]*:)                  # the start of a group
+    | \{\d+,\d*\}                              # a repeat
+    | \\[A-Za-z0-9/%.~_-]
+    | (?P<escapable>\\.|[^][A-Za-z0-9/%.~_(){}|*+?^$-])
+    """,
+    re.VERBOSE,
+)
 
 
 def normalized(path: str) -> str:
@@ -24,6 +35,11 @@ def normalized(path: str) -> str:
 def spellings(path: str) -> str:
     """Returns a pattern that takes `/a:b`, `/a%3Ab` and `/a%3ab`, which are the same to a backend."""
     return "".join(map(_spellings_of_character, re.findall(f"{_ESCAPE}|.", path)))
+
+
+def regex_spellings(pattern: str) -> str:
+    """Returns a valid expression with `spellings` of its literal characters. Classes stay as they are."""
+    return _REGEX_TOKEN.sub(lambda token: spellings(token[0][-1]) if token["escapable"] else token[0], pattern)
 
 
 def _spellings_of_character(written: str) -> str:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from dataclasses import replace
 from typing import NamedTuple
+from urllib.parse import unquote
 
 from navarch.ingress.gateway.fields import Problem
 from navarch.ingress.ingresses.challenges import ACME
@@ -21,7 +22,6 @@ from navarch.ingress.model import (
     ValueMatch,
     VirtualHost,
 )
-from navarch.ingress.paths import normalized
 from navarch.machinery.types import Key
 
 TO_HTTPS = Redirect(status=308, scheme="https")
@@ -52,7 +52,7 @@ def merge(name: str, readings: list[Reading]) -> Host:
     if guards and (len(owners) > 1 or guards[0].match.path != PathMatch()):
         plain.append(refuse_hidden_steps(guards[0]))
         secure.append(plain[-1])
-    for place in sorted(owners, key=lambda each: (each.kind != "exact", -len(normalized(each.path)))):
+    for place in sorted(owners, key=lambda each: (each.kind != "exact", -len(unquote(each.path)))):
         rule, values = owners[place].rules[name][place], owners[place].values
         canary = canaries.get(place)
         rules = _with_canary(rule, canary, canary.rules[name][place]) if canary else [rule]

@@ -22,7 +22,7 @@ from navarch.ingress.ingresses.challenges import is_challenge
 from navarch.ingress.issuer import ISSUE
 from navarch.ingress.matching import covers
 from navarch.ingress.model import ANY_HOST, Match, PathMatch, PathRewrite, Respond, Rule
-from navarch.ingress.paths import needs_pattern, pattern_of, spellings
+from navarch.ingress.paths import needs_pattern, pattern_of, regex_spellings, spellings
 from navarch.ingress.upstreams import upstream
 from navarch.ingress.validation import MAX_PROGRAM_SIZE, path_problem, regex_problem
 from navarch.machinery.patterns import compiled
@@ -155,7 +155,7 @@ class Reading:
         size = MAX_PROGRAM_SIZE
         try:
             check(regex_problem(value))
-            match = _regex(f"(?i)(?:{value}).*")
+            match = _regex(f"(?i)(?:{regex_spellings(value)}).*")
             size = compiled(match.value).expression.programsize
             return match
         finally:
