@@ -10,6 +10,7 @@ import re
 from navarch.ingress.model import Match, PathMatch, Respond, Rule
 
 AMBIGUOUS = Respond(400, "without its parameters (;), the path may be a guarded one")
+_MAX_START = 100
 _HIDDEN_STEP = r".*/(?:\.\.?;|;.*/).*"
 _SIMPLE_GROUP = r"\([^()\\\[]*\)"
 
@@ -21,7 +22,7 @@ def refuse_hidden_steps(guarded: Rule) -> Rule:
 
 def refuse_lookalikes(guarded: Rule, path: str) -> Rule:
     """Returns the rule that follows a guarded one. It takes what begins like its path and has parameters."""
-    start = re.split(r"[^\w/-]", path[:100], maxsplit=1, flags=re.ASCII)[0]
+    start = re.split(r"[^\w/-]", path[:_MAX_START], maxsplit=1, flags=re.ASCII)[0]
     if "|" in re.sub(_SIMPLE_GROUP, "", path):
         start = ""
     elif start != path:
@@ -30,6 +31,11 @@ def refuse_lookalikes(guarded: Rule, path: str) -> Rule:
     for segment in reversed(start.split("/")[1:]):
         pattern = f"(?:;.*|/{segment}{pattern})"
     return _refusal(guarded, f"(?i){pattern}")
+
+
+def lookalikes_cost(path: str) -> int:
+    """Returns what the rule of `refuse_lookalikes` costs a proxy, in plain rules."""
+    return 1 + path[:_MAX_START].count("/") // 2
 
 
 def _refusal(guarded: Rule, pattern: str) -> Rule:

@@ -19,6 +19,7 @@ from navarch.ingress.gateway.fields import Problem, check, entries, part
 from navarch.ingress.ingresses import policies
 from navarch.ingress.ingresses.annotations import PREFIX, read_annotations
 from navarch.ingress.ingresses.challenges import is_challenge
+from navarch.ingress.ingresses.parameters import lookalikes_cost
 from navarch.ingress.issuer import ISSUE
 from navarch.ingress.matching import covers
 from navarch.ingress.model import ANY_HOST, Match, PathMatch, PathRewrite, Respond, Rule
@@ -65,7 +66,8 @@ class Reading:
         self.secret_names: dict[str, str] = {}
         self.closed = f"{', '.join(unmet)} cannot be enforced" if unmet else ""
         self._caches = caches
-        self._programs = 0
+        self.programs = 0
+        """The size of its regular expressions."""
         self.charge = 0
         """What it takes of its namespace's budget."""
         if f"{PREFIX}cors-allow-origin" in annotations_of(ingress) and "cors-allow-origin" not in self.values:
@@ -73,7 +75,7 @@ class Reading:
         self._access, self._cors = policies.access(self.values, self._basic_auth()), policies.cors(self.values)
         self._read_paths(paths_of(ingress))
         self._read_tls(entries(ingress, "spec", "tls"), issued=annotations_of(ingress).get(ISSUE) == "true")
-        self.charge += 1 + len(self.certificates) + reading_cost((ingress["spec"], self.values), self._programs)
+        self.charge += 1 + len(self.certificates) + reading_cost((ingress["spec"], self.values), self.programs)
         if self.closed:
             self.problems.insert(0, Problem("Closed", f"all requests get 503: {self.closed}"))
 
@@ -109,8 +111,9 @@ class Reading:
             self.problems.append(Problem("TooLarge", f"paths after the first {taken} are left out"))
         if taken < len(paths) or len(paths) * guards > MAX_GUARDS:
             self.closed = "the Ingress is too large; split it"
-        self.charge += taken * (2 if self.guarded else 1) + min(taken * guards, MAX_GUARDS) // 5
+        self.charge += taken + min(taken * guards, MAX_GUARDS) // 5
         for host, path in paths[:taken]:
+            self.charge += lookalikes_cost(path.get("path") or "") if self.guarded else 0
             try:
                 place, match = self._match(path)
                 self.charge += 1 + len(match.value) // 25 if needs_pattern(match) else 0
@@ -151,7 +154,7 @@ class Reading:
 
     def _expression(self, value: str) -> PathMatch:
         """Reads a path as a regular expression. One that is refused counts as the largest."""
-        check("" if self._programs < MAX_PROGRAMS else "the Ingress's regular expressions are too complex together")
+        check("" if self.programs < MAX_PROGRAMS else "the Ingress's regular expressions are too complex together")
         size = MAX_PROGRAM_SIZE
         try:
             check(regex_problem(value))
@@ -159,7 +162,7 @@ class Reading:
             size = compiled(match.value).expression.programsize
             return match
         finally:
-            self._programs += size
+            self.programs += size
 
     def _rule(self, place: Place, match: PathMatch, backend: Obj) -> Rule:
         source = self.source._replace(section=place.path or "default")

@@ -109,8 +109,9 @@ def _copying(hosts: dict[str, Host]) -> Copying:
     if (hostless := hosts.get(ANY_HOST)) is None:
         return Copying()
     sizes = [_size(each) for each in hostless.secure.rules]
+    expressions = sum(each.programs for each in hostless.readings) // 25
     return Copying(
-        rules=sum(sizes) * sum(each.startswith("*.") for each in hosts) <= MAX_COPIED_RULES,
+        rules=(sum(sizes) + expressions) * sum(each.startswith("*.") for each in hosts) <= MAX_COPIED_RULES,
         default=not hostless.has_default or (sizes[-1] - 1) * len(hosts) <= MAX_COPIED_RULES,
     )
 
@@ -119,7 +120,8 @@ def _size(rule: Rule) -> int:
     """Returns what a copy costs, in plain rules. Five ranges, users or origins cost about as much as one."""
     access = rule.access or Access()
     users, origins = access.basic_auth.users if access.basic_auth else (), rule.cors.origins if rule.cors else ()
-    return 1 + (len(access.allowed_cidrs) + len(access.denied_cidrs) + len(users) + len(origins)) // 5
+    guards = len(access.allowed_cidrs) + len(access.denied_cidrs) + len(users) + len(origins)
+    return 1 + guards // 5 + len(rule.match.path.value) // 25
 
 
 def _table(name: str, hosts: dict[str, VirtualHost], copying: Copying, *, has_default: bool) -> RouteTable:

@@ -145,3 +145,17 @@ def test_a_namespace_over_its_budget_loses_its_youngest_ingresses_and_nobody_els
     made = translated(*large, ingress("far/z"), far)
     assert told(made) == ["a10 OverBudget"]
     assert [answer(made, url) for url in ("h9.test/", "h10.test/", "app.test/")] == ["web", 404, "web"]
+
+
+@pytest.mark.parametrize(("path", "left_out"), [("/a", 0), ("/a" * 45, 2)])
+def test_deep_guarded_paths_spend_more_budget(path: str, left_out: int, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("navarch.ingress.ingresses.translate.MAX_RULES", 40)
+    made = translated(*(ingress(name, f"{name}.test{path}", whitelist_source_range="10.0.0.1") for name in "abcd"))
+    assert len(made.left_out) == left_out
+
+
+@pytest.mark.parametrize(("path", "expected"), [("/b|/c", "web"), ("/b|/c{900}", 404)])
+def test_a_large_expression_is_not_copied_to_many_wildcards(path: str, expected: str | int) -> None:
+    wildcards = [ingress(f"w{n}", f"*.w{n}.test/a") for n in range(300)]
+    made = translated(ingress("a", path, use_regex="true"), *wildcards)
+    assert [answer(made, url) for url in ("app.test/b", "a.w0.test/b")] == ["web", expected]
