@@ -28,6 +28,7 @@ from navarch.cluster.controlplane import ApiProcess, ServingConfig
 from navarch.machinery.clock import RealWorld
 from navarch.machinery.errors import StatusError
 from navarch.store.interface import Event
+from navarch.store.memory import MemoryStore
 from navarch.testing.files import keep_pair
 
 EVENTS = int(os.environ.get("NAVARCH_EVENTS", "100000"))
@@ -178,7 +179,7 @@ async def serving(directory: Path) -> AsyncGenerator[tuple[ApiProcess, HttpClien
     ca, _ = keep_pair(directory, "ca", (authority.pem, authority.key_pem))
     config = ApiServerConfig(client_ca_pem=authority.pem, token_key_pem=new_key_pem())
     places = ServingConfig(host="127.0.0.1", port=0, certificate=certificate, key=key)
-    api = await ApiProcess.start(places, config, None, RealWorld())
+    api = await ApiProcess.start(places, config, MemoryStore(), RealWorld())
     client = HttpClient(f"https://127.0.0.1:{api.port}", ca=ca, certificate=admin)
     try:
         yield api, client

@@ -6,14 +6,17 @@ import asyncio
 import random
 import sqlite3
 from collections.abc import AsyncIterator, Sequence
+from contextlib import AsyncExitStack
 from pathlib import Path
 
 import pytest
+from tests.support.etcd import etcd
 
 from navarch.machinery.clock import RealWorld
 from navarch.store import sqlitefile
 from navarch.store.encryption.store import EncryptedStore
 from navarch.store.encryption.transformers import AesGcm, Transformer
+from navarch.store.engines import open_store
 from navarch.store.interface import (
     ClosedError,
     CompactedError,
@@ -24,19 +27,29 @@ from navarch.store.interface import (
     UnavailableError,
     Write,
 )
+from navarch.store.lagging import LaggingBackend
 from navarch.store.memory import MemoryStore
+from navarch.store.shared import SharedStore
 from navarch.store.sqlite import SqliteStore
 
 
-@pytest.fixture(params=["memory", "sqlite", "encrypted"])
+@pytest.fixture(params=["memory", "sqlite", "encrypted", "lagging", pytest.param("etcd", marks=pytest.mark.slow)])
 async def store(request: pytest.FixtureRequest, tmp_path: Path) -> AsyncIterator[Store]:
-    opened: Store = (
-        MemoryStore() if request.param == "memory" else await SqliteStore.open(tmp_path / "s.db", RealWorld())
-    )
-    if request.param == "encrypted":
-        opened = EncryptedStore(opened, [("/a", Transformer([AesGcm("key", bytes(32))]))])
-    yield opened
-    await opened.close()
+    world = RealWorld()
+    async with AsyncExitStack() as stack:
+        match request.param:
+            case "memory":
+                opened = MemoryStore()
+            case "lagging":
+                opened = await SharedStore.open(LaggingBackend(MemoryStore(), world, 0.002), world)
+            case "etcd":
+                opened = await open_store((await stack.enter_async_context(etcd(tmp_path, tls=True))).address, world)
+            case _:
+                opened = await open_store(tmp_path / "s.db", world)
+        if request.param == "encrypted":
+            opened = EncryptedStore(opened, [("/a", Transformer([AesGcm("key", bytes(32))]))])
+        yield opened
+        await opened.close()
 
 
 async def put(store: Store, key: str, value: bytes, expect: int | None = None) -> int:
@@ -166,6 +179,7 @@ async def test_watches_are_ordered_complete_and_resumable(store: Store) -> None:
     assert all(event.key.startswith("/w/") for event in live)
     resumed: list[Event] = []
     store.watch("/w/", start, resumed.extend)
+    await store.fresh()
     assert resumed == live
 
 
@@ -193,6 +207,19 @@ async def test_an_answer_comes_after_its_event(store: Store) -> None:
     handle.cancel()
     await put(store, "/a", b"2")
     assert len(seen) == 1
+
+
+async def test_a_commit_that_changes_nothing_takes_no_revision(store: Store) -> None:
+    revision = await put(store, "/a", b"1")
+    assert (await store.commit([Write("/none", None)])).revision == revision == await store.fresh()
+
+
+async def test_events_bring_the_note_of_their_commit(store: Store) -> None:
+    seen: list[Event] = []
+    store.watch("/a", 0, seen.extend)
+    await store.commit([Write("/a1", b"1"), Write("/a2", b"2")], b"ann")
+    await put(store, "/a1", b"3")
+    assert [event.note for event in seen] == [b"ann", b"ann", b""]
 
 
 async def test_a_closed_store_acknowledges_nothing(store: Store) -> None:

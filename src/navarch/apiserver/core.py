@@ -69,8 +69,6 @@ class Core:
     authorizer: Authorizer
     admission: Chain
     field_manager: FieldManager
-    embedded: bool
-    """Whether the store's events arrive before its commits return: the caches are then always fresh."""
     registries: Mapping[GroupResource, StoredResource]
     """By resource; those of custom kinds come and go."""
     progress: Progress = field(default_factory=Progress)
@@ -78,10 +76,6 @@ class Core:
     @property
     def features(self) -> Features:
         return self.config.features
-
-    async def current(self) -> int:
-        """A linearizable read point: the caches show at least this revision."""
-        return self.caches.revision if self.embedded else await self.caches.fresh()
 
     def lookup(self, resource: GroupResource, namespace: str, name: str) -> Obj | None:
         """An object as it is now; None where there is none."""

@@ -44,6 +44,7 @@ from navarch.apiserver.field_manager import FieldManager
 from navarch.apiserver.filters.access import authorize
 from navarch.apiserver.filters.audit import Audit
 from navarch.apiserver.filters.chain import Filter, build, standard_filters
+from navarch.apiserver.filters.freshness import with_fresh_caches
 from navarch.apiserver.filters.limits import InFlight
 from navarch.apiserver.filters.metrics import RequestMetrics
 from navarch.apiserver.filters.request_info import request_info
@@ -93,7 +94,6 @@ def make_core(store: Store, world: World, config: ApiServerConfig) -> tuple[Core
         authorizer=AlwaysAllow() if config.always_allow else usual,
         admission=Chain(),
         field_manager=FieldManager(world),
-        embedded=bool(getattr(store, "embedded", True)),
         registries=registries,
     )
     registries.update({cache.kind.group_resource: registry_for(cache.kind, cache, core) for cache in caches})
@@ -137,7 +137,7 @@ class ApiServer:
         )
 
         self.audit = self._audit()
-        self.handle_as: Handler = with_statuses(self._known)
+        self.handle_as: Handler = with_statuses(with_fresh_caches(self._known, core.store))
         """Answers a request whose user is known: authorization, then the resource or path it names."""
         self._backend = Backend(core, self.resources, operations, self.handle_as, self.audit)
         self.system = self.client(SYSTEM, "kube-apiserver")
@@ -174,7 +174,9 @@ class ApiServer:
         anonymous = self.core.config.authentication.anonymous
         authenticator = Union(self._authenticators())
         decide, limit = self.core.authorizer.authorize, self._limit(counted)
-        filters = standard_filters(self.world, authenticator, anonymous, decide, counted, limit, self.audit)
+        filters = standard_filters(
+            self.world, self.core.store, authenticator, anonymous, decide, counted, limit, self.audit
+        )
         return build(self._dispatch, filters)
 
     def _known(self, request: Request) -> Response | Awaitable[Response]:

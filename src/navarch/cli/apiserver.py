@@ -176,7 +176,7 @@ def command(
         certificate, key = tls_cert_file or own.cert, tls_private_key_file or own.key
         serving = ServingConfig(host=bind_address, port=secure_port, certificate=certificate, key=key)
         alone = Standalone(
-            database=home / data_format.DATABASE if data_dir else None,
+            store=home / data_format.DATABASE if data_dir else None,
             pki=pki_paths,
             kubeconfig=kubeconfig or home / "admin.kubeconfig",
             controllers=controllers,

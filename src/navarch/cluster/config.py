@@ -5,6 +5,7 @@ from __future__ import annotations
 import ipaddress
 from dataclasses import dataclass, field, replace
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 from navarch.api import releases
 from navarch.cluster.data_format import DATABASE
@@ -12,6 +13,9 @@ from navarch.machinery.go_text import host_port
 from navarch.node.config import NodeConfig
 from navarch.node.layout import MachineLayout
 from navarch.node.spec import ClusterSpec
+
+if TYPE_CHECKING:
+    from navarch.store.engines import StoreAddress
 
 LOOPBACK = "127.0.0.1"
 NODE_PORT_RANGE = 30000, 32767
@@ -62,6 +66,10 @@ class ClusterConfig:
     @property
     def database(self) -> Path:
         return self.layout.state / DATABASE
+
+    @property
+    def store_address(self) -> StoreAddress:
+        return self.database
 
     @property
     def free_node_ports(self) -> tuple[int, int]:

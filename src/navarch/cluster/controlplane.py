@@ -27,6 +27,7 @@ from navarch.host.files import write_atomically
 from navarch.http.server import Limits, Server, serve
 from navarch.http.tls import TlsConfig
 from navarch.machinery.clock import RealWorld, World
+from navarch.store.engines import StoreAddress, open_store
 from navarch.store.interface import Store
 from navarch.store.memory import MemoryStore
 from navarch.why import pod_endpoint
@@ -52,15 +53,6 @@ class ServingConfig:
     key: Path
 
 
-async def open_store(path: Path | None, world: World) -> Store:
-    """The durable store at a path; without one, a store that forgets."""
-    if path is None:
-        return MemoryStore()
-    from navarch.store.sqlite import SqliteStore  # lazily: a test's server needs none
-
-    return await SqliteStore.open(path, world)
-
-
 class ApiProcess:
     """An API server over its store, listening."""
 
@@ -77,12 +69,11 @@ class ApiProcess:
     async def start(
         serving: ServingConfig,
         config: ApiServerConfig,
-        database: Path | None,
+        store: Store,
         world: World,
         prepare: Callable[[ApiServer], Awaitable[None]] | None = None,
     ) -> ApiProcess:
-        """Returns when it is ready. `prepare` is called before the first request is answered."""
-        store = await open_store(database, world)
+        """Returns when it is ready, and closes the store when it stops. `prepare` is called before the first request is answered."""
         server = ApiServer(store, world, config)
         # Listening first: a client that comes early waits until the caches are loaded instead of being refused.
         ready = asyncio.Event()
@@ -234,7 +225,8 @@ class Nodes(Protocol):
 class Standalone:
     """An API server that belongs to no cluster."""
 
-    database: Path | None
+    store: StoreAddress | None
+    """None: in memory."""
     pki: pki.Paths
     kubeconfig: Path
     controllers: bool
@@ -254,7 +246,9 @@ async def serve_standalone(
     """Writes the administrator's kubeconfig once the server is ready, and serves until told to stop."""
     import yaml  # lazily: a cluster's control plane never writes one
 
-    api = await ApiProcess.start(serving, config, alone.database, RealWorld())
+    world = RealWorld()
+    store = await open_store(alone.store, world) if alone.store else MemoryStore()
+    api = await ApiProcess.start(serving, config, store, world)
     plane = ControlPlane(api.server)
     nodes = alone.nodes(api.server) if alone.nodes else None
     try:

@@ -27,6 +27,7 @@ from navarch.cluster.controlplane import ApiProcess, ControlPlane, ServingConfig
 from navarch.http.tls import TlsConfig
 from navarch.machinery.clock import RealWorld
 from navarch.node import renumbering
+from navarch.store.engines import open_store
 
 if TYPE_CHECKING:
     from navarch.controllers.registry import Entry
@@ -77,7 +78,8 @@ class ControlPlaneProcess:
         serving = ServingConfig(
             host=listen_address.addresses(config), port=config.api_port, certificate=pair.cert, key=pair.key
         )
-        api = await ApiProcess.start(serving, self._server_config, config.database, self._world, self._publish)
+        store = await open_store(config.store_address, self._world)
+        api = await ApiProcess.start(serving, self._server_config, store, self._world, self._publish)
         log.info("API server ready at port %d", api.port)
         plane = ControlPlane(api.server)
         try:

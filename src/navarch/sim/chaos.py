@@ -78,10 +78,10 @@ class _Disk:
     def __getattr__(self, name: str) -> Any:
         return getattr(self._store, name)
 
-    async def commit(self, writes: Any) -> Any:
+    async def commit(self, writes: Any, note: bytes = b"") -> Any:
         if self.lost:
             await asyncio.get_running_loop().create_future()
-        return await self._store.commit(writes)
+        return await self._store.commit(writes, note)
 
 
 class _Plane(ControlPlane):

@@ -1,10 +1,11 @@
 """The store's interface: etcd's model, whatever the engine.
 
-Keys are text, values bytes. Every commit gets the next revision; a KV remembers the revision that made it and the
+Keys are text, values bytes. Every commit that changes a key gets the next revision; a KV remembers the revision that made it and the
 one that last changed it. Promises, checked by tests/contract/test_store.py against every engine:
 
 - strictly serializable; a read, an answer to a write and a watch event never show what is not yet durable;
 - watches are ordered, unique, reliable, atomic per revision and resumable from any revision that is not compacted;
+- when a commit returns or meets a conflict, the sinks of this process have had the events that explain it;
 - reads and watches below the compacted revision raise `CompactedError`; reads above the current one `FutureError`.
 
 Everything is called on the event loop's thread, and watch sinks are called on it.
@@ -16,6 +17,12 @@ from collections.abc import Callable, Sequence
 from typing import NamedTuple, Protocol
 
 from navarch.machinery.errors import StatusError
+
+OWN = "/navarch/"
+"""The prefix of keys that are about one store and its servers. They are no objects, and copies leave them out."""
+HISTORY_SECONDS = 300.0
+"""As long as upstream has etcd keep it: what was listed in pages goes on for five minutes, then with what is current."""
+COMPACT_EVERY_SECONDS = 120.0
 
 
 class Unreadable(bytes):
@@ -38,6 +45,8 @@ class Event(NamedTuple):
     key: str
     value: bytes | None
     previous: KV | None
+    note: bytes = b""
+    """What the writer said of its commit."""
 
     @property
     def create_revision(self) -> int:
@@ -95,12 +104,13 @@ class ClosedError(Exception):
 
 
 class UnavailableError(StatusError):
-    """The store takes no writes now: its disk failed or is full. Whoever asked may try again soon; as with any failed
+    """The store takes no writes now: its disk failed or is full, or it is out of reach. Whoever asked may try again soon; as with any failed
     commit, it may still turn out that the write was made."""
 
     def __init__(self, why: str) -> None:
         message = f"the store takes no writes at this time, please try again: {why}"
         super().__init__(500, "ServerTimeout", message, {"retryAfterSeconds": 1}, [("Retry-After", "1")])
+        self.why = why
 
 
 Sink = Callable[[Sequence[Event]], None]
@@ -127,6 +137,11 @@ class Store(Protocol):
         """Returns why writes are refused at present (`UnavailableError`); "" while they are taken."""
         ...
 
+    @property
+    def is_fresh(self) -> bool:
+        """Whether `fresh` is known to have nothing to wait for, as in a store that nobody else writes."""
+        ...
+
     async def get(self, key: str, revision: int = 0) -> KV | None:
         """The key as of `revision` (0: now)."""
         ...
@@ -138,18 +153,18 @@ class Store(Protocol):
         what remains is 1 for any number: counting reads all of it."""
         ...
 
-    async def commit(self, writes: Sequence[Write]) -> Committed:
-        """All writes in one revision, or none (`ConflictError`). Returns when durable. A key may occur once."""
+    async def commit(self, writes: Sequence[Write], note: bytes = b"") -> Committed:
+        """All writes in one revision, or none (`ConflictError`). Returns when durable. A key may occur once.
+        The note comes with the events, in every process."""
         ...
 
     def watch(self, prefix: str, start_revision: int, sink: Sink) -> WatchHandle:
         """Calls `sink` with every event at `start_revision` or later under the prefix (0: from now on). Events that
-        already happened are delivered before this returns where the engine can, else soon after. When `commit`
-        returns, an embedded engine has already called the sinks of that revision."""
+        already happened are delivered before this returns where the engine can, else soon after."""
         ...
 
     async def fresh(self) -> int:
-        """A revision at least as new as any acknowledged anywhere before the call (a linearizable read point)."""
+        """Waits until the sinks have had all that was acknowledged anywhere before the call, and returns their revision."""
         ...
 
     async def compact(self, revision: int) -> None:

@@ -30,7 +30,7 @@ class _Watch:
         self.store, self.prefix, self.sink = store, prefix, sink
 
     def cancel(self) -> None:
-        self.store.watches.discard(self)
+        self.store.watches.pop(self, None)
 
 
 class MemoryStore:
@@ -45,7 +45,8 @@ class MemoryStore:
         self._revision = 1
         self._compacted = 1
         self._closed = False
-        self.watches: set[_Watch] = set()
+        self.watches: dict[_Watch, None] = {}
+        """In the order of their coming, so that a simulation repeats itself."""
 
     @property
     def revision(self) -> int:
@@ -54,6 +55,10 @@ class MemoryStore:
     @property
     def compacted(self) -> int:
         return self._compacted
+
+    @property
+    def is_fresh(self) -> bool:
+        return True
 
     @property
     def failure(self) -> str:
@@ -79,15 +84,18 @@ class MemoryStore:
         end = min(last, first + limit) if limit else last
         return Page(at, [data[k] for k in keys[first:end]], max(last - end, 0))
 
-    async def commit(self, writes: Sequence[Write]) -> Committed:
+    async def commit(self, writes: Sequence[Write], note: bytes = b"") -> Committed:
         if self._closed:
             raise ClosedError
         for write in writes:
             current = self._data.get(write.key)
             if write.expect is not None and write.expect != (current.mod_revision if current else 0):
                 raise ConflictError(write.key, current)
-        revision = self._revision = self._revision + 1
-        events = [event for write in writes if (event := self._put(write, revision))]
+        revision = self._revision + 1
+        events = [event for write in writes if (event := self._put(write, revision, note))]
+        if not events:
+            return Committed(self._revision)
+        self._revision = revision
         self._history.extend(events)
         self._history_bytes += sum(map(_superseded, events))
         while len(self._history) > self._history_limit or self._history_bytes > HISTORY_BYTES:
@@ -105,7 +113,7 @@ class MemoryStore:
             if past:
                 sink(past)
         watch = _Watch(self, prefix, sink)
-        self.watches.add(watch)
+        self.watches[watch] = None
         return watch
 
     async def fresh(self) -> int:
@@ -137,7 +145,7 @@ class MemoryStore:
         if revision and revision < self._compacted:
             raise CompactedError(self._compacted)
 
-    def _put(self, write: Write, revision: int) -> Event | None:
+    def _put(self, write: Write, revision: int, note: bytes) -> Event | None:
         previous = self._data.get(write.key)
         if write.value is None:
             if previous is None:
@@ -149,7 +157,7 @@ class MemoryStore:
                 insort(self._keys, write.key)
             created = previous.create_revision if previous else revision
             self._data[write.key] = KV(write.key, write.value, created, revision)
-        return Event(revision, write.key, write.value, previous)
+        return Event(revision, write.key, write.value, previous, note)
 
     def _rolled_back(self, revision: int, prefix: str) -> dict[str, KV]:
         data = {k: kv for k, kv in self._data.items() if k.startswith(prefix)}

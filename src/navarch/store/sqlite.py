@@ -29,6 +29,8 @@ from typing import NamedTuple
 from navarch.machinery.clock import Timer, World
 from navarch.store import sqlitefile
 from navarch.store.interface import (
+    COMPACT_EVERY_SECONDS,
+    HISTORY_SECONDS,
     KV,
     ClosedError,
     Committed,
@@ -45,10 +47,7 @@ from navarch.store.sqlitefile import Head, Row, Summary
 
 log = logging.getLogger(__name__)
 
-HISTORY_SECONDS = 300.0
-"""As long as upstream has etcd keep it: what was listed in pages goes on for five minutes, then with what is current."""
 MIN_HISTORY_BYTES = 16 << 20
-COMPACT_EVERY_SECONDS = 120.0
 MAX_BATCH = 1024
 """Transactions that share one commit at most."""
 PROBE_SECONDS = 1.0
@@ -136,6 +135,10 @@ class SqliteStore:
         return self._compacted
 
     @property
+    def is_fresh(self) -> bool:
+        return True
+
+    @property
     def failure(self) -> str:
         return self._failure
 
@@ -172,7 +175,7 @@ class SqliteStore:
 
     # -- writes
 
-    async def commit(self, writes: Sequence[Write]) -> Committed:
+    async def commit(self, writes: Sequence[Write], note: bytes = b"") -> Committed:
         self._check_open()
         if self._failure:
             raise UnavailableError(self._failure)
@@ -181,14 +184,14 @@ class SqliteStore:
             head = self._heads.get(write.key)
             if write.expect is not None and write.expect != (head.revision if head else 0):
                 return await self._conflict(write.key, future)
-        revision = self._accepted = self._accepted + 1
-        rows = [row for write in writes if (row := self._accept(write, revision))]
+        rows = [row for write in writes if (row := self._accept(write, self._accepted + 1, note))]
+        revision = self._accepted = self._accepted + bool(rows)
         if not self._tick:
             self._loop.call_soon(self._flush)
         self._tick.append(_Transaction(revision, rows, future))
         return await future
 
-    def _accept(self, write: Write, revision: int) -> Row | None:
+    def _accept(self, write: Write, revision: int, note: bytes) -> Row | None:
         """The row of a write whose expectation holds, and the head it makes."""
         head = self._heads.get(write.key)
         if write.value is None:
@@ -206,7 +209,7 @@ class SqliteStore:
             size = len(write.value)
             self._heads[write.key] = Head(row_id, created, revision, size)
             self._live_bytes += size + len(write.key)
-        return Row(row_id, revision, write.key, write.value, created, head.row if head else 0)
+        return Row(row_id, revision, write.key, write.value, created, head.row if head else 0, note)
 
     async def _conflict(self, key: str, future: asyncio.Future[Committed]) -> Committed:
         """Waits until everything accepted so far is durable: what the answer shows must be."""

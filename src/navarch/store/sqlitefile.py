@@ -5,12 +5,13 @@ from __future__ import annotations
 
 import fcntl
 import sqlite3
-from collections.abc import Sequence
+from collections.abc import Generator, Sequence
+from contextlib import closing
 from io import TextIOWrapper
 from pathlib import Path
 from typing import NamedTuple
 
-from navarch.store.interface import KV, ClosedError, Event
+from navarch.store.interface import KV, ClosedError, Event, Page
 
 SCHEMA = """
 CREATE TABLE IF NOT EXISTS log (
@@ -34,6 +35,9 @@ COUNT = """
 SELECT count(*) - coalesce(sum(newest IN (SELECT id FROM log WHERE value IS NULL)), 0)
 FROM (SELECT max(id) AS newest FROM log WHERE key >= ? AND key < ? AND id <= ? GROUP BY key)
 """
+REVISION = """
+SELECT max(coalesce((SELECT max(revision) FROM log), 1), coalesce((SELECT value FROM meta WHERE name = 'revision'), 1))
+"""
 TOTAL = "SELECT coalesce(sum(length(value) + length(key)), 0) FROM log"
 PROBE = "INSERT INTO meta VALUES ('probe', 1) ON CONFLICT (name) DO UPDATE SET value = value + 1"
 
@@ -56,6 +60,7 @@ class Row(NamedTuple):
     value: bytes | None
     created: int
     previous: int
+    note: bytes
 
 
 class Summary(NamedTuple):
@@ -93,7 +98,7 @@ def exclusive(path: Path) -> TextIOWrapper:
 def summary(connection: sqlite3.Connection) -> Summary:
     """Reads every key, and no value."""
     meta = dict(connection.execute("SELECT name, value FROM meta").fetchall())
-    newest, row = connection.execute("SELECT max(revision), max(id) FROM log").fetchone()
+    row = connection.execute("SELECT max(id) FROM log").fetchone()[0]
     heads: dict[str, Head] = {}
     live_bytes = 0
     live = connection.execute(
@@ -105,7 +110,7 @@ def summary(connection: sqlite3.Connection) -> Summary:
         live_bytes += size + len(key)
     total: int = connection.execute(TOTAL).fetchone()[0]
     return Summary(
-        revision=max(newest or 1, meta.get("revision", 1)),
+        revision=connection.execute(REVISION).fetchone()[0],
         compacted=meta.get("compacted", 1),
         next_row=max(row or 0, meta.get("row", 0)) + 1,
         heads=heads,
@@ -139,6 +144,20 @@ def read(
     return kvs[:limit], rest
 
 
+def snapshot(path: Path, limit: int) -> Generator[Page]:
+    """Yields everything at the newest revision, in pages, while another process may write and compact the file."""
+    address = f"{path.absolute().as_uri()}?mode=ro"
+    with closing(sqlite3.connect(address, uri=True, isolation_level=None, check_same_thread=False)) as connection:
+        connection.execute("BEGIN")
+        revision, start = connection.execute(REVISION).fetchone()[0], ""
+        while True:
+            page = Page(revision, *read(connection, start, after(""), revision, limit, counted=False))
+            yield page
+            if not page.remaining:
+                return
+            start = page.kvs[-1].key + "\0"
+
+
 def past(connection: sqlite3.Connection, prefix: str, first: int, last: int) -> list[Event]:
     """The events of revisions `first` to `last`."""
     rows = connection.execute(
@@ -167,8 +186,8 @@ def _insert(connection: sqlite3.Connection, row: Row) -> Event:
     if row.previous:
         found = connection.execute("SELECT key, value, created, revision FROM log WHERE id = ?", (row.previous,))
         previous = KV(*found.fetchone())
-    connection.execute("INSERT INTO log VALUES (?, ?, ?, ?, ?, ?)", row)
-    return Event(row.revision, row.key, row.value, previous)
+    connection.execute("INSERT INTO log VALUES (?, ?, ?, ?, ?, ?)", row[:6])
+    return Event(row.revision, row.key, row.value, previous, row.note)
 
 
 def compact(connection: sqlite3.Connection, revision: int, newest: int) -> int:

@@ -143,7 +143,7 @@ async def served(directory: Path, options: Options) -> AsyncGenerator[None]:
         admission=Settings() if options.controllers else Settings(disabled=frozenset({"ServiceAccount"})),
     )
     serving_config = ServingConfig(host=HOST, port=0, certificate=serving[0], key=serving[1])
-    api = await ApiProcess.start(serving_config, config, None, RealWorld())
+    api = await ApiProcess.start(serving_config, config, MemoryStore(), RealWorld())
     try:
         url = f"https://{HOST}:{api.port}"
         write(directory / "url", url.encode())

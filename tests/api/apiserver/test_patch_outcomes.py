@@ -75,14 +75,14 @@ class Contended(MemoryStore):
         super().__init__()
         self.disturbed = False
 
-    async def commit(self, writes: Sequence[Write]) -> Committed:
+    async def commit(self, writes: Sequence[Write], note: bytes = b"") -> Committed:
         first = writes[0]
         if first.value is None and "/configmaps/" in first.key and not self.disturbed:
             self.disturbed = True
             found = await self.get(first.key)
             assert found
             await super().commit([Write(first.key, found.value, found.mod_revision)])
-        return await super().commit(writes)
+        return await super().commit(writes, note)
 
 
 @pytest.mark.parametrize("whole", [False, True])

@@ -152,7 +152,6 @@ class ResourceQuota(BasePlugin):
                 for waiting in accepted:
                     waiting.settle(None)
                 return
-            await self._caches.fresh()
             batch = accepted
         for waiting in batch:
             waiting.settle(errors.internal("resource quota evaluation timed out"))

@@ -140,12 +140,6 @@ class Rest:
         wanted = parse_revision(request.param("resourceVersion")) if request.raw_query else 0
         if wanted > self._core.caches.revision:
             raise errors.too_large_resource_version(self._core.caches.revision, wanted)
-        if self._core.embedded:
-            return self._answer(request, view, registry.get(target.namespace, target.name))
-        return self._get_fresh(request, target, registry, view)
-
-    async def _get_fresh(self, request: Request, target: RequestInfo, registry: Registry, view: View) -> Response:
-        await self._core.current()
         return self._answer(request, view, registry.get(target.namespace, target.name))
 
     def _list(self, request: Request, target: RequestInfo, registry: Registry, version: Version) -> Answer:
@@ -165,17 +159,8 @@ class Rest:
             made = answer(await found)
             return made if isinstance(made, Response) else await made
 
-        if self._core.embedded:
-            page = list_objects(registry, target.namespace, asked, self._core.caches.revision)
-            return answer(page) if isinstance(page, Page) else older(page)
-
-        async def later() -> Response:
-            current = await self._core.current()
-            found = list_objects(registry, target.namespace, asked, current)
-            made = answer(found) if isinstance(found, Page) else older(found)
-            return made if isinstance(made, Response) else await made
-
-        return later()
+        page = list_objects(registry, target.namespace, asked, self._core.caches.revision)
+        return answer(page) if isinstance(page, Page) else older(page)
 
     def _watch(self, request: Request, target: RequestInfo, registry: Registry, version: Version) -> Response:
         view = self._view(request, registry.kind, version, watch=True)

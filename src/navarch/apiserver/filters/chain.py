@@ -12,12 +12,14 @@ from navarch.apiserver.auth.configuration import Anonymous
 from navarch.apiserver.auth.interface import Authenticator
 from navarch.apiserver.filters.access import Decide, with_authentication, with_authorization
 from navarch.apiserver.filters.audit import Audit
+from navarch.apiserver.filters.freshness import with_fresh_caches
 from navarch.apiserver.filters.impersonation import with_impersonation
 from navarch.apiserver.filters.limits import with_deadline
 from navarch.apiserver.filters.metrics import RequestMetrics
 from navarch.apiserver.filters.responses import with_headers, with_request_info, with_statuses
 from navarch.apiserver.request import Handler
 from navarch.machinery.clock import World
+from navarch.store.interface import Store
 
 Filter = Callable[[Handler], Handler]
 
@@ -31,6 +33,7 @@ def build(handler: Handler, filters: Sequence[Filter]) -> Handler:
 
 def standard_filters(
     world: World,
+    store: Store,
     authenticator: Authenticator,
     anonymous: Anonymous,
     decide: Decide,
@@ -45,6 +48,7 @@ def standard_filters(
         with_statuses,
         with_request_info,
         lambda handler: with_deadline(handler, world),
+        lambda handler: with_fresh_caches(handler, store),
         *([audit.with_failed_authentication] if audit else []),
         lambda handler: with_authentication(handler, authenticator, anonymous),
         *([audit.with_audit] if audit else []),

@@ -89,7 +89,7 @@ class InProcessClient:
     async def get(self, resource: Resource, name: str, namespace: str = "", *, subresource: str = "") -> Obj:
         if other := self._elsewhere(resource):
             return await other.get(resource, name, namespace, subresource=subresource)
-        registry = self._registry("get", resource, namespace, name, subresource)
+        registry = await self._registry("get", resource, namespace, name, subresource)
         if subresource and (virtual := self._virtual(registry, subresource)):
             return await virtual.get(self._call(registry, namespace, name, subresource))
         return registry.get(namespace, name).obj
@@ -115,7 +115,7 @@ class InProcessClient:
                 limit=limit,
                 continue_token=continue_token,
             )
-        registry = self._registry("list", resource, namespace, fields=field_selector)
+        registry = await self._registry("list", resource, namespace, fields=field_selector)
         options = ListOptions(
             label_selector=label_selector,
             field_selector=field_selector,
@@ -123,7 +123,7 @@ class InProcessClient:
             limit=limit,
             continue_token=continue_token,
         )
-        found = list_objects(registry, namespace, options, await self._core.current())
+        found = list_objects(registry, namespace, options, self._core.caches.revision)
         page = await found if isinstance(found, Awaitable) else found
         items = [entry.obj for entry in page.entries]
         return ListResult(str(page.revision), items, page.continue_token, page.remaining or 0)
@@ -150,7 +150,7 @@ class InProcessClient:
             async for batch in events:
                 yield batch
             return
-        registry = self._registry("watch", resource, namespace, fields=field_selector)
+        registry = await self._registry("watch", resource, namespace, fields=field_selector)
         options = ListOptions(
             label_selector=label_selector,
             field_selector=field_selector,
@@ -170,7 +170,7 @@ class InProcessClient:
             ended = True
             arrived.set()
 
-        watcher = open_watch(registry, namespace, options, await self._core.current(), OBJECTS, sink, close)
+        watcher = open_watch(registry, namespace, options, self._core.caches.revision, OBJECTS, sink, close)
         timer = self._core.world.call_later(timeout_seconds, close) if timeout_seconds else None
         try:
             while True:
@@ -197,7 +197,7 @@ class InProcessClient:
         if other := self._elsewhere(resource):
             return await other.create(resource, obj, namespace, name=name, subresource=subresource)
         with self._logged("create", resource, namespace, name, subresource, obj):
-            registry = self._registry("create", resource, namespace, name, subresource)
+            registry = await self._registry("create", resource, namespace, name, subresource)
             call = self._call(registry, namespace, name, subresource)
             if subresource:
                 virtual = self._virtual(registry, subresource)
@@ -211,7 +211,7 @@ class InProcessClient:
             return await other.update(resource, obj, namespace, subresource=subresource)
         name = obj["metadata"]["name"]
         with self._logged("update", resource, namespace, name, subresource, obj):
-            registry = self._registry("update", resource, namespace, name, subresource)
+            registry = await self._registry("update", resource, namespace, name, subresource)
             call = self._call(registry, namespace, name, subresource)
             if subresource and (virtual := self._virtual(registry, subresource)):
                 return await virtual.update(call, lambda _: trees.copy(obj))
@@ -242,7 +242,7 @@ class InProcessClient:
                 force=force,
             )
         with self._logged("patch", resource, namespace, name, subresource, patch):
-            registry = self._registry("patch", resource, namespace, name, subresource)
+            registry = await self._registry("patch", resource, namespace, name, subresource)
             call = self._call(registry, namespace, name, subresource, field_manager)
             change = Patch(type, patch, force)
             if subresource and (virtual := self._virtual(registry, subresource)):
@@ -274,7 +274,7 @@ class InProcessClient:
                 propagation=propagation,
             )
         with self._logged("delete", resource, namespace, name):
-            registry = self._registry("delete", resource, namespace, name)
+            registry = await self._registry("delete", resource, namespace, name)
             options = DeleteOptions(
                 grace_period_seconds=grace_period_seconds,
                 uid=uid or None,
@@ -293,7 +293,7 @@ class InProcessClient:
             )
             return
         with self._logged("deletecollection", resource, namespace):
-            registry = self._registry("deletecollection", resource, namespace, fields=field_selector)
+            registry = await self._registry("deletecollection", resource, namespace, fields=field_selector)
             selection = ListOptions(label_selector=label_selector, field_selector=field_selector)
             call = self._call(registry, namespace, "")
             await self._operations.delete_collection(registry, call, DeleteOptions(), selection)
@@ -347,9 +347,12 @@ class InProcessClient:
             fields=fields,
         )
 
-    def _registry(
+    async def _registry(
         self, verb: str, resource: Resource, namespace: str, name: str = "", subresource: str = "", fields: str = ""
     ) -> Registry:
+        """Does what the filters do for HTTP: waits for fresh caches, and authorizes."""
+        if not self._core.store.is_fresh:
+            await self._core.store.fresh()
         served = self._resources.stored(resource.group, resource.version, resource.plural)
         if served is None:
             raise errors.path_not_found()

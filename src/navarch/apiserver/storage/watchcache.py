@@ -1,8 +1,7 @@
 """Each resource's objects in memory, as encoded bytes, fed by the store's watch.
 
-One `CacheSet` watches the whole store and hands each event to its resource's `ResourceCache`. With an embedded engine
-the events of a commit arrive before the commit returns, so a read of the cache is linearizable; with others, await
-`CacheSet.fresh()` first. What is stored is the hub version's JSON, whose text begins
+One `CacheSet` watches the whole store and hands each event to its resource's `ResourceCache`. Once the store is
+fresh (filters/freshness.py), a read of the cache is linearizable. What is stored is the hub version's JSON, whose text begins
 `{"apiVersion":"v1","kind":"Pod","metadata":{"resourceVersion":"`: the revision is spliced in at a known place.
 """
 
@@ -349,7 +348,6 @@ class CacheSet:
         self._caches: dict[GroupResource, ResourceCache] = {}
         self._by_prefix: dict[str, ResourceCache] = {}
         self._handle: WatchHandle | None = None
-        self._waiters: list[tuple[int, asyncio.Future[None]]] = []
         self._passed: deque[int] = deque(maxlen=SWEEPS)
         """The revisions at the last sweeps, oldest first."""
         self._sweeping: asyncio.TimerHandle | None = None
@@ -404,7 +402,7 @@ class CacheSet:
         revision = self.revision
         for cache in self._caches.values():
             cache.fanout.start(revision)
-        self._handle = self.store.watch(ROOT, revision + 1, self._sink)
+        self._handle = self.store.watch("", revision + 1, self._sink)  # all keys: servers must agree on the revision
         self._sweep()
 
     def _sweep(self) -> None:
@@ -433,15 +431,6 @@ class CacheSet:
             if not found.remaining:
                 return found.revision
 
-    async def fresh(self) -> int:
-        """Waits until the caches show everything acknowledged before the call; returns the revision they show."""
-        revision = await self.store.fresh()
-        if self.revision < revision:
-            waiter: asyncio.Future[None] = asyncio.get_running_loop().create_future()
-            self._waiters.append((revision, waiter))
-            await waiter
-        return self.revision
-
     def stop(self) -> None:
         if self._handle is not None:
             self._handle.cancel()
@@ -462,9 +451,3 @@ class CacheSet:
             if (cache := self._cache_of(event.key)) is not None:
                 cache.apply(event)
         self.revision = events[-1].revision
-        if self._waiters:
-            due = [w for w in self._waiters if w[0] <= self.revision]
-            self._waiters = [w for w in self._waiters if w[0] > self.revision]
-            for _, waiter in due:
-                if not waiter.done():
-                    waiter.set_result(None)

@@ -39,7 +39,6 @@ class EncryptedStore:
         self._prepared = not self._asking
         self._plain: dict[bytes, bytes] = {}
         """Of what is being committed: its event needs no decryption."""
-        self.embedded = bool(getattr(inner, "embedded", True))
 
     @property
     def revision(self) -> int:
@@ -48,6 +47,10 @@ class EncryptedStore:
     @property
     def compacted(self) -> int:
         return self._inner.compacted
+
+    @property
+    def is_fresh(self) -> bool:
+        return self._inner.is_fresh
 
     @property
     def failure(self) -> str:
@@ -82,16 +85,16 @@ class EncryptedStore:
 
     # -- writes
 
-    async def commit(self, writes: Sequence[Write]) -> Committed:
+    async def commit(self, writes: Sequence[Write], note: bytes = b"") -> Committed:
         if not any(write.key.startswith(self._prefixes) for write in writes):
             try:
-                return await self._inner.commit(writes)
+                return await self._inner.commit(writes, note)
             except ConflictError as err:
                 raise self._opened_conflict(err) from None
         await self._prepare()
         sealed = [self._sealed(write) for write in writes]
         try:
-            return await self._inner.commit(sealed)
+            return await self._inner.commit(sealed, note)
         except ConflictError as err:
             raise self._opened_conflict(err) from None
         finally:

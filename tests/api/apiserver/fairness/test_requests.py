@@ -37,11 +37,11 @@ class Gate(MemoryStore):
         self.open.set()
         self.waiting = 0
 
-    async def commit(self, writes: Sequence[Write]) -> Committed:
+    async def commit(self, writes: Sequence[Write], note: bytes = b"") -> Committed:
         self.waiting += 1
         await self.open.wait()
         self.waiting -= 1
-        return await super().commit(writes)
+        return await super().commit(writes, note)
 
 
 @asynccontextmanager

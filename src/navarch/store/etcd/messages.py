@@ -1,0 +1,57 @@
+"""The methods and messages of etcd's v3 API that Navarch uses. A field that is zero is absent from a decoded tree."""
+
+from __future__ import annotations
+
+from navarch.machinery.protobuf import Tables
+
+SERVICES = {
+    "KV": ("Range", "Put", "DeleteRange", "Txn", "Compact"),
+    "Watch": ("Watch",),
+    "Lease": ("LeaseGrant",),
+    "Maintenance": ("Status", "Alarm", "Defragment"),
+    "Auth": ("Authenticate",),
+}
+PATHS = {method: f"/etcdserverpb.{service}/{method}" for service, methods in SERVICES.items() for method in methods}
+"""A method takes `<method>Request`, and answers `<method>Response`."""
+
+EVERYTHING = b"\0"
+"""As a key, the first; as the end of a range, none."""
+COMPARE_MOD = 2
+EVENT_DELETE = 1
+
+MESSAGES = Tables(
+    {
+        "Header": "cluster_id=1:uint64 member_id=2:uint64 revision=3:int64 raft_term=4:uint64",
+        "KeyValue": "key=1:bytes create_revision=2:int64 mod_revision=3:int64 version=4:int64 value=5:bytes lease=6:int64",
+        "RangeRequest": "key=1:bytes range_end=2:bytes limit=3:int64 revision=4:int64 keys_only=8:bool count_only=9:bool",
+        "RangeResponse": "header=1:Header kvs=2:[]KeyValue more=3:bool count=4:int64",
+        "PutRequest": "key=1:bytes value=2:bytes lease=3:int64 prev_kv=4:bool",
+        "PutResponse": "header=1:Header prev_kv=2:KeyValue",
+        "DeleteRangeRequest": "key=1:bytes range_end=2:bytes prev_kv=3:bool",
+        "DeleteRangeResponse": "header=1:Header deleted=2:int64 prev_kvs=3:[]KeyValue",
+        "Compare": "result=1:int32 target=2:int32 key=3:bytes mod_revision=6:int64?",
+        "RequestOp": "range=1:RangeRequest put=2:PutRequest delete_range=3:DeleteRangeRequest",
+        "ResponseOp": "range=1:RangeResponse put=2:PutResponse delete_range=3:DeleteRangeResponse",
+        "TxnRequest": "compare=1:[]Compare success=2:[]RequestOp failure=3:[]RequestOp",
+        "TxnResponse": "header=1:Header succeeded=2:bool responses=3:[]ResponseOp",
+        "CompactRequest": "revision=1:int64 physical=2:bool",
+        "CompactResponse": "header=1:Header",
+        "WatchRequest": "create=1:WatchCreate",
+        "WatchCreate": "key=1:bytes range_end=2:bytes start_revision=3:int64 prev_kv=6:bool fragment=8:bool",
+        "WatchResponse": "header=1:Header watch_id=2:int64 created=3:bool canceled=4:bool compact_revision=5:int64"
+        " cancel_reason=6:string fragment=7:bool events=11:[]Event",
+        "Event": "type=1:int32 kv=2:KeyValue prev_kv=3:KeyValue",
+        "LeaseGrantRequest": "ttl=1:int64 id=2:int64",
+        "LeaseGrantResponse": "header=1:Header id=2:int64 ttl=3:int64",
+        "StatusRequest": "",
+        "StatusResponse": "header=1:Header version=2:string db_size=3:int64 leader=4:uint64 errors=8:[]string"
+        " db_size_in_use=9:int64",
+        "AlarmRequest": "action=1:int32 member_id=2:uint64 alarm=3:int32",
+        "AlarmResponse": "header=1:Header alarms=2:[]AlarmMember",
+        "AlarmMember": "member_id=1:uint64 alarm=2:int32",
+        "DefragmentRequest": "",
+        "DefragmentResponse": "header=1:Header",
+        "AuthenticateRequest": "name=1:string password=2:string",
+        "AuthenticateResponse": "header=1:Header token=2:string",
+    }
+)
