@@ -32,6 +32,7 @@ from navarch.apiserver.auth.x509 import ClientCertificates
 from navarch.apiserver.bootstrap import system_objects
 from navarch.apiserver.bootstrap.flowschema_status import FlowStatuses
 from navarch.apiserver.bootstrap.keeper import SystemObjectKeeper
+from navarch.apiserver.bootstrap.peers import Presence
 from navarch.apiserver.config import ApiServerConfig
 from navarch.apiserver.core import Core
 from navarch.apiserver.customresources.handler import CustomResources
@@ -70,6 +71,7 @@ from navarch.machinery.metrics import Metrics
 from navarch.machinery.types import GroupResource, Obj
 from navarch.store.encryption.store import EncryptedStore
 from navarch.store.interface import Store
+from navarch.store.shared import SharedStore
 
 MASTERS = "system:masters"
 SYSTEM = User("system:apiserver", groups=(MASTERS, "system:authenticated"))
@@ -152,6 +154,7 @@ class ApiServer:
         self._flow_statuses = FlowStatuses(core, self.system)
         self._event_expiry = EventExpiry(core)
         self._system_objects = SystemObjectKeeper(core, self.system)
+        self._presence = Presence(core, self._system_objects.wake) if isinstance(store, SharedStore) else None
         self._rewriting: asyncio.Task[int] | None = None
         self._writing: set[asyncio.Task[None]] = set()
 
@@ -186,6 +189,16 @@ class ApiServer:
 
     def _dispatch(self, request: Request) -> Response | Awaitable[Response]:
         """Routes an authorized request. Raises StatusError, at once or when awaited."""
+        if self._custom.is_behind(request.info):
+            return self._route_later(request)
+        return self._route(request)
+
+    async def _route_later(self, request: Request) -> Response:
+        await self._custom.catch_up(request.info)
+        answer = self._route(request)
+        return answer if isinstance(answer, Response) else await answer
+
+    def _route(self, request: Request) -> Response | Awaitable[Response]:
         info, versions = request.info, self.resources.versions
         if self.resources.remotes and (remote := self._aggregator.of(info)):
             return self._aggregator.carry(request, remote)
@@ -285,8 +298,6 @@ class ApiServer:
         """Loads the caches and makes sure of the objects that every cluster has."""
         core, steps = self.core, self.core.progress.steps
         await core.caches.start()
-        for registry in self._registries.values():
-            registry.start()
         steps.add("caches")
         await system_objects.ensure(core, self.system)
         steps.add("bootstrap")
@@ -302,6 +313,8 @@ class ApiServer:
             self.fairness.start()
             steps.add("fairness")
         core.progress.started = True
+        if self._presence is not None:
+            self._presence.start()
         if isinstance(core.store, EncryptedStore):
             self._rewriting = asyncio.create_task(core.store.rewrite())
 
@@ -316,6 +329,8 @@ class ApiServer:
         if self.fairness is not None:
             self.fairness.stop()
         self._custom.stop()
+        if self._presence is not None:
+            await self._presence.stop()
         if self._rewriting is not None:
             self._rewriting.cancel()
         if isinstance(self.core.store, EncryptedStore):

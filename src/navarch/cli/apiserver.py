@@ -19,6 +19,7 @@ if TYPE_CHECKING:
     from navarch.apiserver.config import ApiServerConfig
     from navarch.cluster.apiserver_files import AccessFiles
     from navarch.cluster.pki import Paths
+    from navarch.store.engines import StoreAddress
 
 
 @click.command("apiserver")
@@ -26,6 +27,11 @@ if TYPE_CHECKING:
     "--data-dir",
     type=click.Path(file_okay=False, path_type=Path),
     help="Where objects, certificates and the administrator's kubeconfig are kept. Without it nothing outlives the process.",
+)
+@click.option(
+    "--store",
+    metavar="etcd://HOST:PORT,...",
+    help="Keep objects in an etcd; ?ca=FILE&cert=FILE&key=FILE turns on TLS. Servers that share one need copies of one DATA_DIR.",
 )
 @click.option("--bind-address", default="127.0.0.1", show_default=True, help="The address to listen at.")
 @click.option("--secure-port", type=int, default=6443, show_default=True, help="The port to listen at; 0 picks one.")
@@ -108,6 +114,7 @@ if TYPE_CHECKING:
 )
 def command(
     data_dir: Path | None,
+    store: str | None,
     bind_address: str,
     secure_port: int,
     service_cluster_ip_range: str,
@@ -176,7 +183,7 @@ def command(
         certificate, key = tls_cert_file or own.cert, tls_private_key_file or own.key
         serving = ServingConfig(host=bind_address, port=secure_port, certificate=certificate, key=key)
         alone = Standalone(
-            store=home / data_format.DATABASE if data_dir else None,
+            store=_store(store, data_dir),
             pki=pki_paths,
             kubeconfig=kubeconfig or home / "admin.kubeconfig",
             controllers=controllers,
@@ -184,6 +191,21 @@ def command(
             nodes=(lambda server: hollow_nodes(server, nodes)) if nodes else None,
         )
         run_until_stopped(lambda stop_event: serve_standalone(stop_event, serving, config, alone, click.echo))
+
+
+def _store(text: str | None, data_dir: Path | None) -> StoreAddress | None:
+    """Raises BadParameter."""
+    from navarch.cluster.data_format import DATABASE
+    from navarch.store import engines
+
+    if text is None:
+        return data_dir / DATABASE if data_dir else None
+    try:
+        if data_dir is None:
+            raise ValueError("it needs --data-dir, for the keys without which its Secrets and tokens are lost")
+        return engines.parse(text)
+    except ValueError as error:
+        raise click.BadParameter(str(error), param_hint="--store") from None
 
 
 def _features(gates: str, versions: str, release: str) -> Features:

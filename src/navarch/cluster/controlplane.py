@@ -23,11 +23,13 @@ from navarch.client.http import HttpClient
 from navarch.client.interface import Client
 from navarch.cluster import pki, workqueue_metrics
 from navarch.cluster.component_server import Component, ComponentServer, Serving
+from navarch.cluster.leadership import lead, until_lost
+from navarch.cluster.own_store import open_own
 from navarch.host.files import write_atomically
 from navarch.http.server import Limits, Server, serve
 from navarch.http.tls import TlsConfig
 from navarch.machinery.clock import RealWorld, World
-from navarch.store.engines import StoreAddress, open_store
+from navarch.store.engines import StoreAddress
 from navarch.store.interface import Store
 from navarch.store.memory import MemoryStore
 from navarch.why import pod_endpoint
@@ -247,22 +249,28 @@ async def serve_standalone(
     import yaml  # lazily: a cluster's control plane never writes one
 
     world = RealWorld()
-    store = await open_store(alone.store, world) if alone.store else MemoryStore()
+    store = await open_own(alone.store, alone.pki.ca_cert.read_bytes(), world) if alone.store else MemoryStore()
     api = await ApiProcess.start(serving, config, store, world)
     plane = ControlPlane(api.server)
     nodes = alone.nodes(api.server) if alone.nodes else None
+
+    async def work() -> None:
+        root_ca, signing = alone.pki.ca_cert.read_text(), alone.pki.authority()
+        await plane.start(alone, root_ca, controllers=alone.controllers, scheduler=alone.scheduler, signing=signing)
+        if nodes:
+            await nodes.start()
+
     try:
         host = serving.host if isinstance(serving.host, str) else serving.host[0]
         address = f"https://{'127.0.0.1' if host in ('0.0.0.0', '::') else host}:{api.port}"
         content = pki.kubeconfig_of(alone.pki.ca_cert, alone.pki.admin, address)
         write_atomically(alone.kubeconfig, yaml.safe_dump(content, sort_keys=False))
         say(f"API server ready at {address}; administrator: KUBECONFIG={alone.kubeconfig}")
-        root_ca, signing = alone.pki.ca_cert.read_text(), alone.pki.authority()
-        parts = plane.start(alone, root_ca, controllers=alone.controllers, scheduler=alone.scheduler, signing=signing)
-        if await done_before(stop_event, parts):
-            if nodes:
-                await nodes.start()
-            await stop_event.wait()
+        if alone.controllers or alone.scheduler:
+            lease = CONTROLLERS if alone.controllers else "kube-scheduler"
+            await done_before(stop_event, lead(api.server, store, work, lease))
+        elif await done_before(stop_event, work()):
+            await done_before(stop_event, until_lost(store))
     finally:
         if nodes:
             await nodes.stop()

@@ -24,10 +24,11 @@ from navarch.cluster.apiserver_files import AccessFiles, with_front_proxy
 from navarch.cluster.component_server import Serving
 from navarch.cluster.config import LOOPBACK, NODE_PORT_RANGE, ClusterConfig
 from navarch.cluster.controlplane import ApiProcess, ControlPlane, ServingConfig, done_before
+from navarch.cluster.leadership import lead
+from navarch.cluster.own_store import open_own
 from navarch.http.tls import TlsConfig
 from navarch.machinery.clock import RealWorld
 from navarch.node import renumbering
-from navarch.store.engines import open_store
 
 if TYPE_CHECKING:
     from navarch.controllers.registry import Entry
@@ -78,7 +79,7 @@ class ControlPlaneProcess:
         serving = ServingConfig(
             host=listen_address.addresses(config), port=config.api_port, certificate=pair.cert, key=pair.key
         )
-        store = await open_store(config.store_address, self._world)
+        store = await open_own(config.store_address, self._paths.ca_cert.read_bytes(), self._world)
         api = await ApiProcess.start(serving, self._server_config, store, self._world, self._publish)
         log.info("API server ready at port %d", api.port)
         plane = ControlPlane(api.server)
@@ -101,7 +102,13 @@ class ControlPlaneProcess:
             Serving(host, layout.scheduler_port, tls),
         )
         await plane.serve(manager, scheduler, root_ca.encode())
-        await plane.start(spec, root_ca, signing=paths.authority(), more=self._own_controllers())
+        async with asyncio.TaskGroup() as tasks:
+            tasks.create_task(self._keep_fresh(api))
+            await lead(api.server, api.store, lambda: self._lead(api, plane))
+
+    async def _lead(self, api: ApiProcess, plane: ControlPlane) -> None:
+        spec, paths = self._config.spec, self._paths
+        await plane.start(spec, paths.ca_cert.read_text(), signing=paths.authority(), more=self._own_controllers())
         await self._start_cloud(plane)
         gc.collect()
         gc.freeze()
@@ -109,7 +116,6 @@ class ControlPlaneProcess:
         async with asyncio.TaskGroup() as tasks:
             tasks.create_task(classes.give_gateway_class(api.server.system, self._world))
             tasks.create_task(self._run_ingress(plane))
-            await self._keep_fresh(api)
 
     async def _keep_fresh(self, api: ApiProcess) -> None:
         node = self._config.nodes[0]

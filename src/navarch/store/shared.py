@@ -10,7 +10,7 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections import deque
-from collections.abc import AsyncGenerator, Sequence
+from collections.abc import AsyncGenerator, Awaitable, Callable, Sequence
 from contextlib import aclosing, suppress
 from typing import NamedTuple, Protocol
 
@@ -96,6 +96,8 @@ class SharedStore:
         self.revision, self.compacted, self.failure = revision, compacted, ""
         self.lost = asyncio.Event()
         """Set when the store cannot go on, for the reason in `failure`. Its process must start anew."""
+        self.before_delivery: Callable[[Sequence[Event]], Awaitable[None]] | None = None
+        """Fetches what sinks will need and cannot wait for. After UnavailableError the events come again."""
         self._world = world
         self._delivered = revision
         """How far the feed is. It goes back for a watch that starts in the past."""
@@ -190,6 +192,8 @@ class SharedStore:
                 with suppress(UnavailableError):
                     async with aclosing(self.backend.events(self._delivered)) as batches:
                         async for events in batches:
+                            if self.before_delivery is not None:
+                                await self.before_delivery(events)
                             self._deliver(events)
                 await self._world.sleep(RETRY_SECONDS)
         except CompactedError:

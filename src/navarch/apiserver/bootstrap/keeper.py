@@ -56,6 +56,9 @@ class SystemObjectKeeper:
         if self._task is not None:
             self._task.cancel()
 
+    def wake(self) -> None:
+        self._due.set()
+
     def _changed(self, entry: Entry | None, previous: Entry | None) -> None:
         if previous is not None and previous.key in self._keys:
             self._due.set()
@@ -68,6 +71,7 @@ class SystemObjectKeeper:
             try:
                 await system_objects.keep(self._core, self._client)
             except (StatusError, OSError) as error:
-                log.warning("objects of the system are not all there: %s", error)
-                await self._core.world.sleep(RETRY_SECONDS)
+                if not isinstance(error, StatusError) or error.code != 409:  # else another server was first
+                    log.warning("objects of the system are not all there: %s", error)
+                    await self._core.world.sleep(RETRY_SECONDS)
                 self._due.set()

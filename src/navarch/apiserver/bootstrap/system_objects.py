@@ -8,7 +8,7 @@ import ipaddress
 from navarch.api.well_known import SERVICE_NAME, SKIP_MIRROR
 from navarch.apiserver.admission.pods import SYSTEM_CLASSES
 from navarch.apiserver.auth.policy import completed, defaults
-from navarch.apiserver.bootstrap import apiservices, client_ca, flowcontrol
+from navarch.apiserver.bootstrap import apiservices, client_ca, flowcontrol, peers
 from navarch.apiserver.core import Core
 from navarch.apiserver.registry.service import ServiceRegistry
 from navarch.client.interface import Client, Resource
@@ -26,6 +26,7 @@ from navarch.machinery.errors import StatusError
 from navarch.machinery.names import ip_family
 from navarch.machinery.types import GroupResource, Obj
 
+ATTEMPTS, RETRY_SECONDS = 6, 0.1
 SYSTEM_NAMESPACES = ("kube-system", "kube-public", "kube-node-lease", "default")
 TRACKING = "kube-apiserver-legacy-service-account-token-tracking"
 """The ConfigMap that says since when the use of tokens in secrets is noted."""
@@ -39,7 +40,16 @@ CLASS_DESCRIPTIONS = {
 
 
 async def ensure(core: Core, client: Client) -> None:
-    """Creates what is missing, at a server's start. Safe to run again, and beside another server."""
+    """Creates what is missing, at a server's start. It begins anew when another server was first, or the store was away."""
+    for attempt in range(1, ATTEMPTS):
+        try:
+            return await _ensure(core, client)
+        except StatusError:
+            await core.world.sleep(RETRY_SECONDS * attempt)
+    return await _ensure(core, client)
+
+
+async def _ensure(core: Core, client: Client) -> None:
     await _namespaces(core, client)
     for name, value in SYSTEM_CLASSES.items():
         await _create(
@@ -60,7 +70,7 @@ async def keep(core: Core, client: Client) -> None:
     await _create(core, client, CONFIG_MAPS, {"metadata": {"name": TRACKING}, "data": {"since": today}}, "kube-system")
     await asyncio.gather(flowcontrol.ensure(core, client), client_ca.ensure(core, client))
     await _service_range(core, client)
-    await _kubernetes_service(core, client, core.config.advertise_address)
+    await _kubernetes_service(core, client)
 
 
 async def _namespaces(core: Core, client: Client) -> None:
@@ -118,30 +128,31 @@ async def _service_range(core: Core, client: Client) -> None:
         await registry.repair()
 
 
-async def _kubernetes_service(core: Core, client: Client, address: str) -> None:
-    """The service `kubernetes`, which leads pods to this server."""
+async def _kubernetes_service(core: Core, client: Client) -> None:
+    """The service `kubernetes`, which leads pods to this server and its peers."""
     config = core.config
+    number, addresses = await peers.endpoints(core)
     labels = {"component": "apiserver", "provider": "kubernetes"}
     service: Obj = {
         "metadata": {"name": KUBERNETES, "labels": labels},
         "spec": {
             "type": "ClusterIP",
             "clusterIP": str(ipaddress.ip_network(config.service_cidrs[0])[1]),
-            "ports": [{"name": "https", "port": 443, "protocol": "TCP", "targetPort": config.advertise_port}],
+            "ports": [{"name": "https", "port": 443, "protocol": "TCP", "targetPort": number}],
             "sessionAffinity": "None",
         },
     }
     await _create(core, client, SERVICES, service, "default")
-    if ipaddress.ip_address(address).is_loopback:
+    if ipaddress.ip_address(addresses[0]).is_loopback:
         return  # no pod could reach it there
-    port = {"name": "https", "port": config.advertise_port, "protocol": "TCP"}
+    port = {"name": "https", "port": number, "protocol": "TCP"}
     await _keep(
         core,
         client,
         ENDPOINTS,
         {
             "metadata": {"name": KUBERNETES, "labels": {SKIP_MIRROR: "true"}},
-            "subsets": [{"addresses": [{"ip": address}], "ports": [port]}],
+            "subsets": [{"addresses": [{"ip": address} for address in addresses], "ports": [port]}],
         },
         "subsets",
     )
@@ -151,8 +162,8 @@ async def _kubernetes_service(core: Core, client: Client, address: str) -> None:
         ENDPOINT_SLICES,
         {
             "metadata": {"name": KUBERNETES, "labels": {SERVICE_NAME: KUBERNETES}},
-            "addressType": ip_family(address),
-            "endpoints": [{"addresses": [address], "conditions": {"ready": True}}],
+            "addressType": ip_family(addresses[0]),
+            "endpoints": [{"addresses": [address], "conditions": {"ready": True}} for address in addresses],
             "ports": [port],
         },
         "endpoints",

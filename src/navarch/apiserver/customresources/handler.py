@@ -10,6 +10,7 @@ import asyncio
 import hashlib
 import logging
 from collections.abc import Callable, Iterator
+from contextlib import suppress
 from dataclasses import replace
 
 import orjson
@@ -27,7 +28,7 @@ from navarch.apiserver.customresources.status import ESTABLISHED, TERMINATING, T
 from navarch.apiserver.operations import Operations
 from navarch.apiserver.outbound.webhook_client import Webhooks
 from navarch.apiserver.registry.scale import Scale
-from navarch.apiserver.request import User
+from navarch.apiserver.request import RequestInfo, User
 from navarch.apiserver.served_resources import ServedResources
 from navarch.apiserver.storage.watchcache import Entry
 from navarch.client.interface import Client, Resource
@@ -40,6 +41,7 @@ CRDS = Resource(GROUP, "v1", "customresourcedefinitions", namespaced=False)
 RESOURCE = GroupResource(GROUP, "customresourcedefinitions")
 LEAVING = ("delete", "deletecollection", "get", "list", "watch")
 """The verbs of a kind that goes, as discovery has them."""
+CATCH_UP_SECONDS = 5.0
 SLICE = 100
 """Objects that are brought to a new schema at a time."""
 LOOK_AGAIN_SECONDS = 1.0
@@ -86,6 +88,9 @@ class CustomResources:
         """By group: the definitions that have not all the names they ask for."""
         self._task: asyncio.Task[None] | None = None
         self._emptying: dict[str, asyncio.Task[None]] = {}
+        self._unseen: set[str] = set()
+        """Definitions that are or were established, and have changed since the loop looked at them."""
+        self._looked = asyncio.Event()
         self._definitions.on_change(self._changed)
 
     async def start(self) -> None:
@@ -110,12 +115,28 @@ class CustomResources:
     def kinds(self) -> Iterator[CustomKind]:
         return (served.kind for served in self._served.values())
 
+    def is_behind(self, info: RequestInfo) -> bool:
+        """Whether a request rests on a definition that is not yet served as it is stored, as when another server established it."""
+        if not self._unseen:
+            return False
+        if info.is_resource:
+            return f"{info.resource}.{info.group}" in self._unseen
+        return info.path.startswith(("/apis", "/openapi")) and not self._unseen <= self._served.keys()
+
+    async def catch_up(self, info: RequestInfo) -> None:
+        with suppress(TimeoutError):
+            async with asyncio.timeout(CATCH_UP_SECONDS):
+                while self.is_behind(info):
+                    await self._looked.wait()
+
     # -- the loop
 
     def _changed(self, entry: Entry | None, previous: Entry | None) -> None:
         found = entry or previous
         assert found is not None
         self._queue.add(found.name)
+        if self._task is not None and is_true(found.obj, ESTABLISHED):
+            self._unseen.add(found.name)
 
     async def _run(self) -> None:
         while True:
@@ -123,6 +144,7 @@ class CustomResources:
                 name = await self._queue.get()
             except ShutDown:
                 return
+            seen = self._definitions.get("", name)
             try:
                 await self._look(name)
                 self._queue.forget(name)
@@ -132,6 +154,10 @@ class CustomResources:
                 self._queue.add_rate_limited(name)
             finally:
                 self._queue.done(name)
+                if self._definitions.get("", name) is seen:
+                    self._unseen.discard(name)
+                self._looked.set()
+                self._looked.clear()
 
     async def _look(self, name: str) -> None:
         entry = self._definitions.get("", name)

@@ -66,12 +66,15 @@ class ServiceRanges:
         self._world = world
         self._random = world.random()
         self._taken: set[str] = set()
+        self._held: set[str] = set()
+        """What Services have, also while somebody has deleted its object."""
 
     # -- allocation
 
-    def hold(self, address: str) -> None:
-        """An address that a service has already."""
-        self._taken.add(canonical(address))
+    def service_changed(self, has: Sequence[str], had: Sequence[str]) -> None:
+        """Follows the cache of Services."""
+        self._held.difference_update(map(canonical, had))
+        self._held.update(map(canonical, has))
 
     def take(self, address: str) -> str:
         """Takes an address; answers what is wrong with it, or ""."""
@@ -99,11 +102,12 @@ class ServiceRanges:
                     return address
         raise RangeFullError
 
-    def release(self, address: str) -> None:
-        self._taken.discard(canonical(address))
+    def settle(self, addresses: Sequence[str]) -> None:
+        """Forgets what a write has taken: it is over, and the cache shows what came of it."""
+        self._taken.difference_update(map(canonical, addresses))
 
     def _is_free(self, address: str) -> bool:
-        return address not in self._taken and self._addresses.get("", address) is None
+        return address not in self._taken and address not in self._held and self._addresses.get("", address) is None
 
     def _ready(self, family: str) -> list[AddressRange]:
         """The ranges of one of the cluster's families that give addresses: the configured one, unless its object says no, and
@@ -127,7 +131,7 @@ class ServiceRanges:
             entry = cache.get("", canonical(address))
             if entry is not None and parent(entry.obj) == _reference(service):
                 found.append(Write(entry.key, None, entry.revision))
-        found += [self.write(address, service) for address in new if cache.get("", canonical(address)) is None]
+        found += [self.write(address, service) for address in new]
         return tuple(found)
 
     def mending(self, held: Mapping[str, Obj]) -> list[Write]:

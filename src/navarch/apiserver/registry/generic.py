@@ -2,7 +2,7 @@
 
 Writes run in upstream's order: managed fields, mutating admission, system metadata, the kind's preparation, validation,
 validating admission, commit. Objects are in the hub version throughout. What is special about one resource is a
-subclass that overrides the `begin_*` and `after_*` hooks.
+subclass that overrides the `begin_*` hooks and `extra_writes`.
 """
 
 from __future__ import annotations
@@ -88,17 +88,11 @@ class Registry:
 
     # -- hooks of special resources
 
-    def start(self) -> None:
-        """The cache is loaded: allocators are rebuilt from it."""
-
     async def begin_create(self, call: Call, obj: Obj) -> Finish:
         return finish_nothing
 
     async def begin_update(self, call: Call, obj: Obj, old: Obj) -> Finish:
         return finish_nothing
-
-    def after_delete(self, obj: Obj) -> None:
-        """The object is gone from the store."""
 
     def extra_writes(self, new: Obj | None, old: Obj | None) -> tuple[Write, ...]:
         """Returns what else the commit writes that makes `new` of `old` (None: there is none)."""
@@ -428,7 +422,6 @@ class Registry:
             return self._unstored(entry.key, obj)
         further = self.extra_writes(None, entry.obj)
         committed = await self.core.store.commit((Write(entry.key, None, entry.revision), *further))
-        self.after_delete(obj)
         return self.cache.entry(entry.key, self.cache.encode(obj), committed.revision)
 
     def admission_request(self, call: Call, operation: Operation, obj: Obj | None, old: Obj | None) -> AdmissionRequest:

@@ -1,9 +1,13 @@
 """Services: cluster addresses and node ports are taken with the write that wants them, and given back with the one
-that does not. What is taken is known from the services at start; an address has an object of its own as well."""
+that does not. What is taken is known from the services that there are; an address has an object of its own as well."""
 
 from __future__ import annotations
 
 import asyncio
+from collections.abc import Awaitable, Callable
+from contextlib import suppress
+from functools import partial
+from typing import TypeVar
 
 from navarch.api.kind import Kind
 from navarch.apiserver.call import Call
@@ -11,30 +15,44 @@ from navarch.apiserver.core import Core
 from navarch.apiserver.registry import allocators, ip_families
 from navarch.apiserver.registry.addresses import ServiceRanges, canonical, parent
 from navarch.apiserver.registry.allocators import CLAIMS, NodePorts, RangeFullError, node_ports
-from navarch.apiserver.registry.generic import Finish, Registry
+from navarch.apiserver.registry.generic import Finish, Make, Registry
 from navarch.apiserver.registry.ip_families import HEADLESS
 from navarch.apiserver.storage.watchcache import Entry, ResourceCache
-from navarch.machinery import errors
+from navarch.machinery import errors, trees
 from navarch.machinery.errors import FieldErrors
 from navarch.machinery.types import Obj
-from navarch.store.interface import ConflictError, Write
+from navarch.store.interface import ConflictError, UnavailableError, Write
 
 PORTED = ("LoadBalancer", "NodePort")
+CLAIM_ATTEMPTS = 8
+T = TypeVar("T")
+
+
+class _ClaimLost(errors.StatusError):
+    """Another server has given the address or the port away first."""
+
+    def __init__(self, why: str) -> None:
+        super().__init__(500, "InternalError", f"Internal error occurred: {why}", {"causes": [{"message": why}]})
+
+
+async def _until_claimed(write: Callable[[], Awaitable[T]]) -> T:
+    """Writes again after a lost claim. The caches know of it by then, so another is chosen, or the user's own is refused."""
+    for _ in range(CLAIM_ATTEMPTS - 1):
+        with suppress(_ClaimLost):
+            return await write()
+    return await write()
 
 
 class _Taken:
-    """Remembers what one write has taken and would free, until it is known whether it happened."""
+    """Remembers what one write has taken, until it is known whether it happened."""
 
     def __init__(self, registry: ServiceRegistry) -> None:
         self._registry = registry
         self.addresses: list[str] = []
         self.ports: list[int] = []
-        self.free_addresses: list[str] = []
 
     def finish(self, done: bool) -> None:
-        addresses = self.free_addresses if done else self.addresses
-        for address in addresses:
-            self._registry.addresses.release(address)
+        self._registry.addresses.settle(self.addresses)
         self._registry.ports.settle(self.ports)
 
 
@@ -52,13 +70,19 @@ class ServiceRegistry(Registry):
         self.addresses = ranges
         self.ports = ports
         cache.on_change(self.ports.service_changed)
+        cache.on_change(self._service_changed)
         self._repairs: set[asyncio.Task[None]] = set()
         addresses.on_change(self._address_changed)
 
-    def start(self) -> None:
-        for entry in self.cache.range():
-            for address in _addresses(entry.obj):
-                self.addresses.hold(address)
+    def _service_changed(self, entry: Entry | None, previous: Entry | None) -> None:
+        self.addresses.service_changed(*(_addresses(e.obj) if e is not None else [] for e in (entry, previous)))
+
+    async def create(self, call: Call, obj: Obj) -> Entry:
+        create = super().create
+        return await _until_claimed(lambda: create(call, trees.copy(obj)))
+
+    async def update(self, call: Call, make: Make, *, create: bool = False) -> tuple[Entry, bool]:
+        return await _until_claimed(partial(super().update, call, make, create=create))
 
     async def begin_create(self, call: Call, obj: Obj) -> Finish:
         taken = _Taken(self)
@@ -80,10 +104,6 @@ class ServiceRegistry(Registry):
             raise
         return taken.finish
 
-    def after_delete(self, obj: Obj) -> None:
-        for address in _addresses(obj):
-            self.addresses.release(address)
-
     def extra_writes(self, new: Obj | None, old: Obj | None) -> tuple[Write, ...]:
         has, had = (_addresses(obj) if obj is not None else [] for obj in (new, old))
         service = new if new is not None else old
@@ -91,7 +111,7 @@ class ServiceRegistry(Registry):
         ports, before = (node_ports(obj) if obj is not None else [] for obj in (new, old))
         gone, taken = [p for p in before if p not in ports], [p for p in ports if p not in before]
         return (
-            *self.addresses.writes([a for a in had if a not in has], has, service),
+            *self.addresses.writes([a for a in had if a not in has], [a for a in has if a not in had], service),
             *allocators.claims(gone, taken, service),
         )
 
@@ -102,23 +122,23 @@ class ServiceRegistry(Registry):
             if error.key == key:
                 raise
             if error.key.startswith(CLAIMS):
-                raise errors.internal("failed to allocate a nodePort: provided port is already allocated") from None
-            raise errors.internal("failed to allocate a serviceIP: provided IP is already allocated") from None
+                raise _ClaimLost("failed to allocate a nodePort: provided port is already allocated") from None
+            raise _ClaimLost("failed to allocate a serviceIP: provided IP is already allocated") from None
 
     # -- what was not made here
 
     async def repair(self) -> None:
         """Makes the address objects and the claims of ports that services lack, and deletes those of services that are gone."""
-        held = {canonical(address): e.obj for e in self.cache.range() for address in _addresses(e.obj)}
         ports = await self.core.store.range(CLAIMS)
+        held = {canonical(address): e.obj for e in self.cache.range() for address in _addresses(e.obj)}
         writes = allocators.mending(ports.kvs, [entry.obj for entry in self.cache.range()])
         await asyncio.gather(*map(self._write, [*self.addresses.mending(held), *writes]))
 
     async def _write(self, write: Write) -> None:
         try:
             await self.core.store.commit((write,))
-        except ConflictError:
-            pass  # somebody else has mended it, or has the address: the service's next write tells
+        except (ConflictError, UnavailableError):
+            pass  # somebody else has mended it, or the next repair does
 
     def _address_changed(self, entry: Entry | None, previous: Entry | None) -> None:
         """An address object that was deleted by hand is made again while its service has the address."""
@@ -157,8 +177,6 @@ class ServiceRegistry(Registry):
             self._health_check_port(spec, kept, taken, errs)
         if errs:
             raise errors.invalid(self.kind.group_kind, obj["metadata"].get("name", ""), errs)
-        if old is not None:
-            taken.free_addresses = [a for a in _addresses(old) if a not in _addresses(obj)]
 
     def _cluster_ips(self, spec: Obj, had: int, taken: _Taken, errs: FieldErrors) -> None:
         """Takes an address for each family but the first `had`, whose addresses validation keeps as they were."""

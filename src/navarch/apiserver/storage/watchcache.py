@@ -319,7 +319,12 @@ class ResourceCache:
         hint = self._hints.pop(key, None) if self._hints else None
         if self.corrupt:
             self.corrupt.pop(key, None)
-        if event.value is None:
+        entry = None
+        if hint is not None and hint[0] == event.value:
+            entry = self.entry(key, hint[0], event.revision, hint[1])
+        elif event.value is not None:
+            entry = self.read(KV(key, event.value, event.create_revision, event.revision))
+        if entry is None:
             if previous is None:
                 return
             del self._entries[key]
@@ -328,8 +333,6 @@ class ResourceCache:
                 listener(None, previous)
             self.fanout.add(Change(event.revision, None, previous))
             return
-        obj = hint[1] if hint is not None and hint[0] is event.value else None
-        entry = self.entry(key, event.value, event.revision, obj)
         if previous is None:
             insort(self._keys, key)
         self._entries[key] = entry

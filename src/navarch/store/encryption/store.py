@@ -17,10 +17,12 @@ from navarch.store.interface import (
     Page,
     Sink,
     Store,
+    UnavailableError,
     Unreadable,
     WatchHandle,
     Write,
 )
+from navarch.store.shared import SharedStore
 
 log = logging.getLogger(__name__)
 
@@ -39,6 +41,8 @@ class EncryptedStore:
         self._prepared = not self._asking
         self._plain: dict[bytes, bytes] = {}
         """Of what is being committed: its event needs no decryption."""
+        if self._asking and isinstance(inner, SharedStore):
+            inner.before_delivery = self._learn_events
 
     @property
     def revision(self) -> int:
@@ -133,6 +137,15 @@ class EncryptedStore:
         for kv in kvs if self._asking else ():
             with suppress(DecryptionError):  # reading it says so
                 await self._learn(kv)
+
+    async def _learn_events(self, events: Sequence[Event]) -> None:
+        """Asks for the keys that other servers have encrypted with."""
+        from navarch.store.encryption.kms import KmsError
+
+        try:
+            await self._learn_all([KV(event.key, event.value, 0, 0) for event in events if event.value])
+        except KmsError as error:
+            raise UnavailableError(str(error)) from None
 
     # -- rotation
 

@@ -1,0 +1,49 @@
+"""Opens a cluster's store, and refuses an etcd that belongs to another cluster."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from pathlib import Path
+
+from navarch.machinery.clock import World
+from navarch.store.engines import StoreAddress, open_store
+from navarch.store.interface import OWN, ConflictError, Store, UnavailableError, Write
+
+OWNER = f"{OWN}cluster"
+"""The key that names the cluster, by the key of its authority."""
+OF_UPSTREAM = "/registry/namespaces/kube-system"
+
+
+async def open_own(address: StoreAddress, ca_pem: bytes, world: World) -> Store:
+    """Raises ConnectionError, with one sentence for the user."""
+    if isinstance(address, Path):
+        return await open_store(address, world)
+    try:
+        store = await open_store(address, world)
+        try:
+            await _claim(store, ca_pem)
+        except BaseException:
+            await store.close()
+            raise
+    except UnavailableError as error:
+        raise ConnectionError(error.why) from None
+    return store
+
+
+async def _claim(store: Store, ca_pem: bytes) -> None:
+    from cryptography import x509  # lazily: most servers start without
+
+    if await store.get(OF_UPSTREAM):
+        raise ConnectionError(
+            "this etcd is a kube-apiserver's; `navarch store copy` carries its objects over to another"
+        )
+    authorities = x509.load_pem_x509_certificates(ca_pem)
+    ours = [x509.SubjectKeyIdentifier.from_public_key(each.public_key()).digest.hex().encode() for each in authorities]
+    with suppress(ConflictError):
+        await store.commit([Write(OWNER, ours[0], 0)])
+    owner = await store.get(OWNER)
+    if owner is None or owner.value not in ours:
+        raise ConnectionError(
+            "this etcd belongs to a cluster with another certificate authority; nothing was changed. "
+            "Use an empty etcd, or that cluster's keys"
+        )
