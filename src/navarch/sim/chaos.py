@@ -3,7 +3,8 @@
     report = simulate(seed)      report.violations is empty where all was kept; the same seed gives the same report
 
 Parts: the store survives everything. The API server, and the controllers and the scheduler beside it, are one process
-that may die at any write; each node may die, and has a line of its own, which may be cut.
+that may die at any write; each node may die, and has a line of its own, which may be cut. With every eighth seed the
+nodes talk to a twin of the API server, and the store's events reach both late.
 """
 
 from __future__ import annotations
@@ -35,13 +36,16 @@ from navarch.sim.hollow_nodes import HollowNodes, Shape
 from navarch.sim.invariants import InvariantChecker
 from navarch.sim.scenario import Scenario
 from navarch.store.interface import Event, Store
+from navarch.store.lagging import LaggingBackend
 from navarch.store.memory import MemoryStore
+from navarch.store.shared import SharedStore
 
 CAPACITY = {"cpu": "8", "memory": "16Gi", "ephemeral-storage": "20Gi", "pods": "40"}
 CHAOS_SECONDS = 240.0
 CALM_SECONDS = 900.0
 """How long a cluster may take to come to rest once nothing goes wrong any more."""
 IDLE_SECONDS = 120.0
+LAG_SECONDS = 0.05
 Tasks = dict[asyncio.Task[Any], None]
 _owner: contextvars.ContextVar[Tasks | None] = contextvars.ContextVar("owner", default=None)
 
@@ -120,6 +124,7 @@ class Cluster:
     nodes: dict[str, Node] = field(default_factory=dict[str, Node])
     rough: bool = True
     server: ApiServer | None = None
+    twin: ApiServer | None = None
     _line: FaultyLink | None = None
     _disk: _Disk | None = None
     _tasks: Tasks = field(default_factory=dict[Any, None])
@@ -143,13 +148,22 @@ class Cluster:
         self._tasks = tasks = Tasks()
         self._disk = _Disk(self.store)
         _owner.set(tasks)
-        server = ApiServer(cast("Store", self._disk), self.world, CONFIG)
+        disk = cast("MemoryStore", self._disk)
+        server = ApiServer(await self._lagging(disk) if self.twin else disk, self.world, CONFIG)
         await server.start()
         self.server = server
         plane = _Plane(server, self._line)
         starting = asyncio.get_running_loop().create_task(plane.start(ClusterSpec(), ""))
         starting.add_done_callback(self._started)
         _owner.set(None)
+
+    async def start_twin(self) -> None:
+        self.twin = ApiServer(await self._lagging(self.store), self.world, CONFIG)
+        await self.twin.start()
+
+    async def _lagging(self, store: MemoryStore) -> Store:
+        backend = LaggingBackend(store, self.world, LAG_SECONDS, self.seed * 1000 + self._generation)
+        return await SharedStore.open(backend, self.world)
 
     def _started(self, starting: asyncio.Task[None]) -> None:
         if not starting.cancelled() and (error := starting.exception()):
@@ -224,7 +238,13 @@ class Cluster:
         name = f"node-{index}"
         line = FaultyLink(self.seed * 1000 + 500 + index, CHAOS if self.rough else NO_FAULTS)
         shape = Shape(capacity=CAPACITY, labels={ZONE: f"zone-{index % 2}"})
-        hollow = HollowNodes(FaultyClient(self.system, line), self.world, 1, shape=shape, prefix=f"{name}-")
+        hollow = HollowNodes(
+            FaultyClient(lambda: (self.twin or self._there()).system, line),
+            self.world,
+            1,
+            shape=shape,
+            prefix=f"{name}-",
+        )
         self.nodes[f"{name}-0"] = Node(f"{name}-0", line, hollow, index)
         while True:
             try:
@@ -279,6 +299,8 @@ async def _simulate(seed: int, nodes: int, chaos: float) -> Report:
     logger.addHandler(errors)
     try:
         with detect_mutations() as detector:
+            if seed % 8 == 4:
+                await cluster.start_twin()
             await cluster.start()
             await asyncio.gather(*(cluster.add_node(index) for index in range(nodes)))
             scenario = Scenario(cluster, seed)

@@ -36,6 +36,7 @@ log = logging.getLogger(__name__)
 
 COMPACTED = f"{OWN}compacted"
 """The key by which servers tell each other the compacted revision."""
+WENT_BACK = "the store has gone back in time, as after a restore"
 HEARTBEAT_SECONDS = 0.5
 RETRY_SECONDS = 0.1
 LAG_SECONDS = 20.0
@@ -150,7 +151,10 @@ class SharedStore:
         if self._asking is not None and not self._asking.done():
             await asyncio.wait([self._asking])
         self._asking, self._asking_next = self._asking_next, None
-        return await self.backend.head()
+        known, head = self.revision, await self.backend.head()
+        if head < known:
+            self._lose(WENT_BACK)
+        return head
 
     # -- writes
 
@@ -199,7 +203,7 @@ class SharedStore:
         except CompactedError:
             self._lose("this server has missed changes that the store keeps no more")
         except FutureError:
-            self._lose("the store has gone back in time, as after a restore")
+            self._lose(WENT_BACK)
         except Exception as error:
             log.exception("a change could not be taken in")
             self._lose(f"a change could not be taken in: {error}")

@@ -17,11 +17,15 @@ from tests.support.apiserver import api_server
 
 from navarch.apiserver.config import ApiServerConfig
 from navarch.client.resources import SECRETS
+from navarch.machinery.clock import RealWorld
 from navarch.store.encryption.configuration import BadEncryption, Rules, parse
 from navarch.store.encryption.kms import CODEC
 from navarch.store.encryption.store import EncryptedStore
 from navarch.store.encryption.transformers import DecryptionError
+from navarch.store.interface import Event, Write
+from navarch.store.lagging import LaggingBackend
 from navarch.store.memory import MemoryStore
+from navarch.store.shared import SharedStore
 
 PLACE = "/registry/core/secrets/default/s"
 
@@ -142,3 +146,17 @@ async def test_a_new_key_of_the_service_makes_values_stale(tmp_path: Path):
 def test_a_bad_configuration_says_what_is_bad(endpoint: str, more: dict[str, Any], why: str):
     with pytest.raises(BadEncryption, match=why):
         rules(endpoint, **more)
+
+
+async def test_a_server_asks_for_the_seed_of_its_twin(tmp_path: Path):
+    memory, world = MemoryStore(), RealWorld()
+    async with kms(tmp_path):
+        shared = [await SharedStore.open(LaggingBackend(memory, world, 0.001), world) for _ in range(2)]
+        one, other = (EncryptedStore(each, rules(f"unix://{tmp_path}/kms.sock")) for each in shared)
+        seen: list[Event] = []
+        other.watch(PLACE, 0, seen.extend)
+        await one.commit([Write(PLACE, b"secret")])
+        await other.fresh()
+        assert [event.value for event in seen] == [b"secret"]
+        await one.close()
+        await other.close()
