@@ -11,6 +11,7 @@ from pathlib import Path
 
 import pytest
 from tests.support.etcd import etcd
+from tests.support.stores import over_etcd_api, over_link
 
 from navarch.machinery.clock import RealWorld
 from navarch.store import sqlitefile
@@ -33,7 +34,17 @@ from navarch.store.shared import SharedStore
 from navarch.store.sqlite import SqliteStore
 
 
-@pytest.fixture(params=["memory", "sqlite", "encrypted", "lagging", pytest.param("etcd", marks=pytest.mark.slow)])
+@pytest.fixture(
+    params=[
+        "memory",
+        "sqlite",
+        "encrypted",
+        "lagging",
+        "remote",
+        "served",
+        pytest.param("etcd", marks=pytest.mark.slow),
+    ]
+)
 async def store(request: pytest.FixtureRequest, tmp_path: Path) -> AsyncIterator[Store]:
     world = RealWorld()
     async with AsyncExitStack() as stack:
@@ -42,6 +53,11 @@ async def store(request: pytest.FixtureRequest, tmp_path: Path) -> AsyncIterator
                 opened = MemoryStore()
             case "lagging":
                 opened = await SharedStore.open(LaggingBackend(MemoryStore(), world, 0.002), world)
+            case "remote" | "served":
+                owned = await open_store(tmp_path / "s.db", world)
+                stack.push_async_callback(owned.close)
+                reach = over_link if request.param == "remote" else over_etcd_api
+                opened = await stack.enter_async_context(reach(owned))
             case "etcd":
                 opened = await open_store((await stack.enter_async_context(etcd(tmp_path, tls=True))).address, world)
             case _:
@@ -90,6 +106,15 @@ async def test_a_transaction_is_all_or_nothing(store: Store) -> None:
     assert await store.get("/a") is None
     kv = await store.get("/b")
     assert kv and kv.mod_revision == revision
+
+
+async def test_a_transaction_may_depend_on_a_key_that_it_leaves_alone(store: Store) -> None:
+    first = await put(store, "/a", b"1")
+    writes = [Write("/a", None, first, only_checks=True), Write("/b", b"1")]
+    await store.commit(writes)
+    await put(store, "/a", b"2", expect=first)
+    with pytest.raises(ConflictError):
+        await store.commit(writes)
 
 
 async def test_only_one_of_many_concurrent_writers_wins(store: Store) -> None:

@@ -60,6 +60,8 @@ class Write(NamedTuple):
     key: str
     value: bytes | None
     expect: int | None = None
+    only_checks: bool = False
+    """The key must be as expected, and stays as it is."""
 
 
 class Page(NamedTuple):

@@ -92,7 +92,7 @@ class MemoryStore:
             if write.expect is not None and write.expect != (current.mod_revision if current else 0):
                 raise ConflictError(write.key, current)
         revision = self._revision + 1
-        events = [event for write in writes if (event := self._put(write, revision, note))]
+        events = [event for write in writes if not write.only_checks and (event := self._put(write, revision, note))]
         if not events:
             return Committed(self._revision)
         self._revision = revision

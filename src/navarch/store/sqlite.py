@@ -194,6 +194,8 @@ class SqliteStore:
     def _accept(self, write: Write, revision: int, note: bytes) -> Row | None:
         """The row of a write whose expectation holds, and the head it makes."""
         head = self._heads.get(write.key)
+        if write.only_checks:
+            return None
         if write.value is None:
             if head is None:
                 return None

@@ -43,6 +43,7 @@ class EtcdBackend:
     async def commit(self, writes: Sequence[Write], note: bytes, fence: Fence | None) -> int:
         expected = [fence] if fence else []
         expected += [Fence(write.key, write.expect) for write in writes if write.expect is not None]
+        writes = [write for write in writes if not write.only_checks]
         request = {
             "compare": [{"target": COMPARE_MOD, "key": _bytes(key), "mod_revision": mod} for key, mod in expected],
             "success": [_operation(write) for write in ((*writes, Write(NOTE, note)) if note else writes)],
