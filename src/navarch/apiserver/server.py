@@ -51,6 +51,7 @@ from navarch.apiserver.filters.metrics import RequestMetrics
 from navarch.apiserver.filters.request_info import request_info
 from navarch.apiserver.filters.responses import with_statuses
 from navarch.apiserver.inprocess.client import Backend, InProcessClient
+from navarch.apiserver.isolation import isolate
 from navarch.apiserver.operations import Operations, version_of
 from navarch.apiserver.outbound.reachability import Reachability
 from navarch.apiserver.outbound.reverse_proxy import Pools
@@ -65,6 +66,7 @@ from navarch.apiserver.storage.watchcache import CacheSet
 from navarch.apiserver.storage_map import connect_handlers, registry_for, subresource_handlers
 from navarch.apiserver.usage.scraper import Scraper, kubelets
 from navarch.client.resources import FLOW_SCHEMAS, PRIORITY_LEVELS, SECRETS
+from navarch.http.client import nowhere
 from navarch.machinery import errors
 from navarch.machinery.clock import World
 from navarch.machinery.metrics import Metrics
@@ -106,11 +108,13 @@ class ApiServer:
     """One API server over one store. `start` before use, `stop` after."""
 
     def __init__(self, store: Store, world: World, config: ApiServerConfig = ApiServerConfig()) -> None:
+        config = isolate(config) if config.isolated else config
         core, self._registries = make_core(store, world, config)
         self.core = core
         self.world = world
         self.metrics = Metrics()
-        services, reachable = Services(core.lookup, core.slices_of), Reachability(core.caches)
+        services = Services(core.lookup, core.slices_of)
+        reachable = nowhere if config.isolated else Reachability(core.caches)
         self._webhooks = Webhooks(services, reachable)
         admission = PluginContext(
             caches=core.caches,
@@ -267,7 +271,8 @@ class ApiServer:
         lookup, config = self.core.lookup, self.core.config
         found: list[TokenSource] = [FixedTokens(dict(config.fixed_tokens)), self.tokens]
         found.append(LegacyTokens(self.tokens, lookup, self._token_used, self.world))
-        found.append(BootstrapTokens(lookup, self.world))
+        if not config.isolated:  # no key signs them, so a copy of their Secret would do
+            found.append(BootstrapTokens(lookup, self.world))
         settings = config.authentication
         if settings.issuers:
             from navarch.apiserver.auth.oidc import OidcTokens

@@ -41,6 +41,11 @@ Reachable = Callable[[str], bool]
 """Whether an IP address may be dialled."""
 
 
+def nowhere(address: str) -> bool:
+    """The `Reachable` of a server that calls nobody, not even a name server."""
+    return False
+
+
 class Answer(NamedTuple):
     status: int
     headers: dict[str, str]
@@ -347,6 +352,8 @@ class Pool:
             raise
 
     async def _connect(self) -> Channel:
+        if self._reachable is nowhere:
+            raise ConnectionError("this is an isolated copy of a cluster, which calls nobody")
         try:
             async with asyncio.timeout(CONNECT_SECONDS):
                 if self._reachable is None:

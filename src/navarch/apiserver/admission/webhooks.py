@@ -128,6 +128,14 @@ class _WebhookPlugin(BasePlugin):
             ]
         return self._hooks
 
+    async def _version_for(self, hook: Hook, request: AdmissionRequest) -> Version | None:
+        """Returns the version to ask a webhook in, or None. An isolated server passes it over: else it could take no write."""
+        version = await hook.matches(request, self._authorize)
+        if version is not None and self._webhooks.isolated:
+            request.warnings.append(f'webhook "{hook.name}" was not asked: this is an isolated copy of a cluster')
+            return None
+        return version
+
     async def _measured(self, request: AdmissionRequest, asked: Asked, mutating: bool) -> Verdict:
         """Does what `_ask` does, and counts it."""
         hook, loop = asked.hook, asyncio.get_running_loop()
@@ -185,7 +193,7 @@ class MutatingAdmissionWebhook(_WebhookPlugin):
 
         rounds = Rounds.of(request, self.name)
         for index, hook in enumerate(self._plans.get(request)):
-            version = await hook.matches(request, self._authorize)
+            version = await self._version_for(hook, request)
             if version is None or rounds.skips(request, hook.uid):
                 continue
             where = f"round_{int(request.is_reinvocation)}_index_{index}"
@@ -260,7 +268,7 @@ class ValidatingAdmissionWebhook(_WebhookPlugin):
         asked = [
             Asked(hook, version)
             for hook in self._plans.get(request)
-            if (version := await hook.matches(request, self._authorize)) is not None
+            if (version := await self._version_for(hook, request)) is not None
         ]
         if not asked:
             return

@@ -21,7 +21,7 @@ import orjson
 from navarch.apiserver.outbound.reverse_proxy import dial_error
 from navarch.apiserver.outbound.service_resolver import Services
 from navarch.apiserver.outbound.webhook_credentials import NOBODY, Credential, Credentials
-from navarch.http.client import Pool, Reachable, Stream
+from navarch.http.client import Pool, Reachable, Stream, nowhere
 from navarch.machinery.errors import StatusError
 from navarch.machinery.patch.json_patch import go_kind
 from navarch.machinery.types import Obj
@@ -130,6 +130,10 @@ class Webhooks:
         self._services = services
         self._reachable = reachable
         self._pools: OrderedDict[tuple[str, int, str, bytes, object], Pool] = OrderedDict()
+
+    @property
+    def isolated(self) -> bool:
+        return self._reachable is nowhere
 
     def close(self) -> None:
         for pool in self._pools.values():
