@@ -8,8 +8,10 @@ from contextlib import suppress
 
 import click
 
+from navarch.cluster.config import EMBEDDED, OWN_ETCD
 from navarch.host import hostname
 from navarch.node.spec import ClusterSpec
+from navarch.store.etcd.address import SCHEME, EtcdAddress
 
 DNS_NAME = r"[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*"
 
@@ -39,6 +41,22 @@ class Host(Pattern):
         with suppress(ValueError):
             return str(ipaddress.ip_address(value))
         return super().convert(value.lower(), param, ctx)
+
+
+class ClusterStore(click.ParamType[str]):
+    """Where a cluster keeps its objects."""
+
+    name = "STORE"
+
+    def convert(self, value: str, param: click.Parameter | None, ctx: click.Context | None) -> str:
+        if value in (EMBEDDED, OWN_ETCD):
+            return value
+        if not value.startswith(SCHEME):
+            self.fail(f"it is {EMBEDDED}, {OWN_ETCD}, or {SCHEME}HOST:PORT,...", param, ctx)
+        try:
+            return str(EtcdAddress.parse(value))
+        except ValueError as error:
+            self.fail(str(error), param, ctx)
 
 
 class Duration(click.ParamType[float]):

@@ -20,7 +20,7 @@ from navarch.cli.common import (
     place_of,
     quiet_option,
 )
-from navarch.cli.parameters import BindAddress, LoadBalancerPool, Ranges
+from navarch.cli.parameters import BindAddress, ClusterStore, LoadBalancerPool, Ranges
 from navarch.cluster import state
 from navarch.cluster.options import FAMILIES, Options
 
@@ -28,6 +28,12 @@ from navarch.cluster.options import FAMILIES, Options
 @click.command("up")
 @named_cluster_options
 @click.option("--nodes", type=click.IntRange(1, 100), help="How many nodes this machine has. [default: 1]")
+@click.option(
+    "--store",
+    type=ClusterStore(),
+    help="Where objects are kept: `etcd` starts one, and etcd://HOST:PORT,...?ca=FILE&cert=FILE&key=FILE uses yours. "
+    "[default: embedded]",
+)
 @click.option(
     "--api-port", type=click.IntRange(1, 65535), help="Port of the API server. [default: 6443, or the next free]"
 )

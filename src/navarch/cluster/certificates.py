@@ -47,22 +47,29 @@ class Authority:
         alternatives: list[Any] = [x509.DNSName(name) for name in dict.fromkeys(names)]
         alternatives += [x509.IPAddress(ipaddress.ip_address(a)) for a in dict.fromkeys(addresses)]
         subject = _name(common_name, (organization,) if organization else ())
-        return self._issue(subject, x509.OID_SERVER_AUTH, alternatives)
+        return self._issue(subject, [x509.OID_SERVER_AUTH], alternatives)
 
     def client(self, name: str, *groups: str) -> tuple[bytes, bytes]:
         """PEM of a user's certificate (common name and organizations, as Kubernetes reads them), and of its key."""
         from cryptography import x509
 
-        return self._issue(_name(name, groups), x509.OID_CLIENT_AUTH, [])
+        return self._issue(_name(name, groups), [x509.OID_CLIENT_AUTH], [])
 
-    def _issue(self, subject: Any, purpose: Any, alternatives: Sequence[Any]) -> tuple[bytes, bytes]:
+    def peer(self, name: str, addresses: Sequence[str]) -> tuple[bytes, bytes]:
+        """PEM of a certificate for one who is both server and client at these addresses, and of its key."""
+        from cryptography import x509
+
+        alternatives = [x509.IPAddress(ipaddress.ip_address(a)) for a in dict.fromkeys(addresses)]
+        return self._issue(_name(name, ()), [x509.OID_SERVER_AUTH, x509.OID_CLIENT_AUTH], alternatives)
+
+    def _issue(self, subject: Any, purposes: Sequence[Any], alternatives: Sequence[Any]) -> tuple[bytes, bytes]:
         from cryptography import x509
 
         key, pem = _new_key()
         builder = _builder(subject, self._certificate.subject, key.public_key(), YEARS)
         builder = builder.add_extension(x509.BasicConstraints(ca=False, path_length=None), critical=True)
         builder = builder.add_extension(_usage(sign=False), critical=True)
-        builder = builder.add_extension(x509.ExtendedKeyUsage([purpose]), critical=False)
+        builder = builder.add_extension(x509.ExtendedKeyUsage(purposes), critical=False)
         identifier = x509.AuthorityKeyIdentifier.from_issuer_public_key(self._key.public_key())
         builder = builder.add_extension(identifier, critical=False)
         if alternatives:

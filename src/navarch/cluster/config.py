@@ -13,11 +13,13 @@ from navarch.machinery.go_text import host_port
 from navarch.node.config import NodeConfig
 from navarch.node.layout import MachineLayout
 from navarch.node.spec import ClusterSpec
+from navarch.store.etcd.address import EtcdAddress
 
 if TYPE_CHECKING:
     from navarch.store.engines import StoreAddress
 
 LOOPBACK = "127.0.0.1"
+EMBEDDED, OWN_ETCD = "embedded", "etcd"
 NODE_PORT_RANGE = 30000, 32767
 """First and last node port, upstream's in every cluster: manifests name them."""
 SHARE = 268
@@ -44,6 +46,13 @@ class ClusterConfig:
     kubernetes_version: str = releases.DEFAULT
     """The release whose API is served."""
 
+    store: str = EMBEDDED
+    """That, OWN_ETCD, or the address of somebody else's etcd."""
+    control_planes: int = 1
+    """How many this machine has."""
+    peer_address: str = ""
+    """Where control planes on other machines reach this one; empty until one is invited."""
+
     node_name: str = "node"
     node_ips: tuple[str, ...] = ()
     """The name of the node that this machine is, and addresses that somebody chose for it."""
@@ -69,7 +78,28 @@ class ClusterConfig:
 
     @property
     def store_address(self) -> StoreAddress:
-        return self.database
+        if self.store == EMBEDDED:
+            return self.database
+        return self.own_etcd() if self.has_own_etcd else EtcdAddress.parse(self.store)
+
+    @property
+    def has_own_etcd(self) -> bool:
+        return self.store == OWN_ETCD
+
+    def own_etcd(self, first: int = 1) -> EtcdAddress:
+        """Returns the members on this machine, beginning with that of one control plane."""
+        members = [host_port(LOOPBACK, self.layout.plane(number).etcd) for number in self.planes]
+        ca, identity = self.pki / "etcd-ca.crt", self.pki / "etcd.pem"
+        return EtcdAddress((*members[first - 1 :], *members[: first - 1]), ca, identity, identity)
+
+    @property
+    def planes(self) -> range:
+        """The numbers of the control planes on this machine."""
+        return range(1, self.control_planes + 1)
+
+    def plane_folder(self, number: int) -> Path:
+        """Returns the folder of what a control plane keeps for itself."""
+        return self.layout.state / "planes" / str(number) if number > 1 else self.layout.state
 
     @property
     def free_node_ports(self) -> tuple[int, int]:

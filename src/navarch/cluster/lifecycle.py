@@ -7,9 +7,20 @@ import time
 from collections.abc import Callable, Generator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 
-from navarch.cluster import data_format, kubeconfig, listen_address, local_nodes, options, pki, processes, state
+from navarch.cluster import (
+    data_format,
+    etcd_members,
+    kubeconfig,
+    listen_address,
+    local_nodes,
+    options,
+    pki,
+    processes,
+    state,
+    store_choice,
+)
 from navarch.cluster.adminapi import AdminApi, hindrance_of
-from navarch.cluster.config import LOOPBACK, ClusterConfig
+from navarch.cluster.config import EMBEDDED, LOOPBACK, OWN_ETCD, ClusterConfig
 from navarch.cluster.errors import ClusterError
 from navarch.cluster.progress import Progress, Step
 from navarch.host import ports
@@ -39,6 +50,8 @@ def ensure(place: MachineLayout, asked: options.Options, progress: Progress, ret
         if state.bereft(place):
             down(place, progress)
         config = options.created(place, asked)
+        if config.store not in (EMBEDDED, OWN_ETCD):
+            store_choice.is_empty(config.store_address)  # fails where it does not answer
         with removed_on_failure(place, retain):
             state.save(config)
             up(config, progress)
@@ -46,6 +59,8 @@ def ensure(place: MachineLayout, asked: options.Options, progress: Progress, ret
     wanted = options.changed(config, asked)
     _judge_encryption(wanted.nodes[0])
     _judge_move(config, wanted, progress)
+    if wanted.store != config.store:
+        store_choice.judge_change(config, wanted)
     state.save(wanted)
     if changes := options.differences(config, wanted):
         with progress.step("changed options") as step:
@@ -98,16 +113,23 @@ def up(config: ClusterConfig, progress: Progress) -> None:
     """Brings the cluster up, or what is missing of it; changes nothing of one that runs."""
     layout, nodes = config.layout, config.nodes
     _judge_ports(layout, processes.CONTROL_PLANE, {"API server": config.api_port}, config.bind_address)
+    for number, member in zip(config.planes, processes.MEMBERS if config.has_own_etcd else (), strict=False):
+        own = layout.plane(number)
+        _judge_ports(layout, member, {"etcd": own.etcd, "etcd's peers": own.etcd_peer}, LOOPBACK)
     prepare_machine(layout, progress)
     with progress.step("certificates and configuration"):
         pki.ensure(config)
         for node in nodes:
             configure(node)
+        etcd_members.resume(config)
     with progress.step("control plane ready") as step:
         for node in nodes:
             if node.behind:
                 local_nodes.connect(config, node.layout.number)
             processes.start_supervisor(node.layout)
+        if config.has_own_etcd:
+            step.waits_for = "the members of etcd"
+            etcd_members.complete(config)
         api = AdminApi.of(config)
         wait_until_ready(
             lambda: "" if api.ready() else "the API server to answer", layout, step, processes.CONTROL_PLANE
@@ -162,6 +184,7 @@ def resume(node: NodeConfig, config: ClusterConfig | None) -> None:
     elif config:
         state.save(config)
         pki.ensure(config)
+        etcd_members.resume(config)
     configure(node)
 
 

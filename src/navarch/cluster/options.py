@@ -13,6 +13,7 @@ from navarch.cluster import ranges, state
 from navarch.cluster.config import ClusterConfig
 from navarch.cluster.errors import ClusterError
 from navarch.host import hostname, ports
+from navarch.host.platform import program
 from navarch.node.layout import MachineLayout
 
 FIRST_API_PORT = 6443
@@ -31,6 +32,7 @@ class Options:
     feature_gates: str | None = None
     runtime_config: str | None = None
     kubernetes_version: str | None = None
+    store: str | None = None
     node_ips: tuple[str, ...] | None = None
     pod_cidrs: tuple[str, ...] | None = None
     service_cidrs: tuple[str, ...] | None = None
@@ -119,6 +121,8 @@ def _with(config: ClusterConfig, options: Options) -> ClusterConfig:
         local_nodes=_local_nodes(config, options.nodes),
         **asked(config),
     )
+    if new.has_own_etcd:
+        program("etcd")
     if new.feature_gates or new.runtime_config:
         from navarch.api import features  # lazily: most clusters have neither, and start sooner
 

@@ -101,7 +101,18 @@ def ensure(config: ClusterConfig) -> Paths:
         for node in config.nodes:
             _node_identity(signer, node, pki_paths.ca_cert.read_bytes())
         _common(pki_paths)
+    if config.has_own_etcd:
+        ensure_etcd(config)
     return pki_paths
+
+
+def ensure_etcd(config: ClusterConfig) -> None:
+    """The same for the cluster's own etcd. It has another authority, since it obeys whoever has a certificate of that."""
+    authority, file = paths(config).pair("etcd-ca"), config.own_etcd().cert
+    assert file
+    addresses = [LOOPBACK, config.peer_address, *hostname.addresses()] if config.peer_address else [LOOPBACK]
+    with exclusively(config.pki):
+        _Signer(authority.cert, authority.key, "etcd-ca").peer(Pair(file, file), config.node_name, addresses)
 
 
 def _node_identity(signer: _Signer, node: NodeConfig, ca: bytes) -> None:
@@ -186,6 +197,10 @@ class _Signer:
             names = [host for host in hosts if host not in addresses]
             certificate, key = self._authority.server(common_name, names, addresses, group)
             _keep(pair, (certificate + self._authority.pem * with_authority, key))
+
+    def peer(self, pair: Pair, common_name: str, addresses: Sequence[str]) -> None:
+        if not _good(pair, set(addresses)):
+            _keep(pair, self._authority.peer(common_name, addresses))
 
     def client(self, pair: Pair, common_name: str, *groups: str) -> None:
         if not _good(pair, set()):

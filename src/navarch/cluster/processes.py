@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import re
+import signal
 import socket
 import subprocess
 import sys
@@ -16,10 +17,11 @@ from navarch.host.supervisor import Child, Process, supervise
 from navarch.kernel import namespaces
 from navarch.node import node_paths, runtime
 from navarch.node.config import STARTED, NodeConfig
-from navarch.node.layout import MachineLayout
+from navarch.node.layout import MAX_PLANES, MachineLayout
 from navarch.node.spec import ClusterSpec
 
 CONTAINERD, CONTROL_PLANE, NODE, SUPERVISOR = "containerd", "control-plane", "node", "supervisor"
+ETCD = "etcd"
 CONFIGURED = "configured"
 """The file beside the pid files which says that the node was prepared since the machine started."""
 
@@ -31,21 +33,37 @@ def navarch_command(layout: MachineLayout, *words: str) -> list[str]:
     return [sys.executable, "-m", "navarch.cli.main", *words, *which, *roots]
 
 
+def numbered(part: str, number: int) -> str:
+    return f"{part}-{number}" if number > 1 else part
+
+
+def etcd_file(layout: MachineLayout, name: str) -> Path:
+    """Returns the configuration file of a member of etcd."""
+    return layout.run / f"{name}.json"
+
+
 def parts_of(layout: MachineLayout) -> tuple[str, ...]:
     """Returns the processes under a node's supervisor, in the order in which they start; they stop in reverse."""
-    return (CONTAINERD, CONTROL_PLANE, NODE) if (layout.state / state.FILE).exists() else (CONTAINERD, NODE)
+    config = state.load(layout) or state.bereft(layout)
+    members = [name for name in MEMBERS if etcd_file(layout, name).exists()]
+    return CONTAINERD, *members, *PLANES[: config.control_planes if config else 0], NODE
 
 
-def children(node: NodeConfig) -> list[Child]:
-    layout, environment = node.layout, environment_of(node.spec, os.environ)
-    commands = {
-        CONTAINERD: runtime.containerd_command(layout),
-        CONTROL_PLANE: navarch_command(layout, "controlplane"),
-        NODE: navarch_command(layout, "agent"),
-    }
-    return [Child(name, commands[name], layout.run, layout.logs, environment) for name in parts_of(layout)]
+def child(node: NodeConfig, name: str) -> Child:
+    layout = node.layout
+    if name in MEMBERS:
+        command = [ETCD, "--config-file", str(etcd_file(layout, name))]
+    elif name in PLANES:
+        command = navarch_command(layout, "controlplane")
+    elif name == CONTAINERD:
+        command = runtime.containerd_command(layout)
+    else:
+        command = navarch_command(layout, "agent")
+    return Child(name, command, layout.run, layout.logs, environment_of(node.spec, os.environ))
 
 
+MEMBERS = tuple(numbered(ETCD, number + 1) for number in range(MAX_PLANES))
+PLANES = tuple(numbered(CONTROL_PLANE, number + 1) for number in range(MAX_PLANES))
 PERSONAL = re.compile(r"TMPDIR|KUBECONFIG|SUDO_.*|SSH_.*|XDG_.*|LC_.*|LANG(UAGE)?|TZ|NAVARCH_.*")
 """What a person's session has in its environment, and processes that outlive it must not."""
 
@@ -66,7 +84,7 @@ def run_supervisor(node: NodeConfig) -> None:
     os.umask(0o022)
     _enter(node)
     prepare_mounts(node.layout)
-    supervise(children(node), node.layout.run / f"{SUPERVISOR}.pid")
+    supervise(lambda: [child(node, name) for name in parts_of(node.layout)], node.layout.run / f"{SUPERVISOR}.pid")
 
 
 def _enter(node: NodeConfig) -> None:
@@ -107,6 +125,7 @@ def start_supervisor(layout: MachineLayout) -> None:
     if managed:
         systemd.install(layout, command)
     if process(layout, SUPERVISOR):
+        wake_supervisor(layout)
         return
     layout.logs.mkdir(parents=True, exist_ok=True)
     if managed:
@@ -118,6 +137,12 @@ def start_supervisor(layout: MachineLayout) -> None:
         )
     if supervisor := Process.of(started.pid):  # it will say so itself, on a busy machine much later
         supervisor.write(layout.run / f"{SUPERVISOR}.pid")
+
+
+def wake_supervisor(layout: MachineLayout) -> None:
+    """Has it start the parts that were added, and stop those that were taken away."""
+    if found := process(layout, SUPERVISOR):
+        os.kill(found.pid, signal.SIGCHLD)
 
 
 def is_supervised(layout: MachineLayout) -> bool:
@@ -141,9 +166,9 @@ def stop_all(layout: MachineLayout) -> None:
     from navarch.node import shims, teardown  # lazily: a supervisor stays small
 
     systemd.remove(layout)
-    for name, grace in ((SUPERVISOR, 40.0), (NODE, 10.0), (CONTROL_PLANE, 10.0), (CONTAINERD, 10.0)):
+    for name in (SUPERVISOR, NODE, *PLANES, *MEMBERS, CONTAINERD):
         if found := process(layout, name):
-            found.stop(grace)
+            found.stop(40.0 if name == SUPERVISOR else 10.0)
     teardown.kill_containers(layout)
     shims.end_all(layout)
 

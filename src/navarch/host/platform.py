@@ -20,6 +20,8 @@ PROGRAMS = {
     "mkfs.ext4": "e2fsprogs",
 }
 """Program -> the Debian package that has it."""
+OPTIONAL = {"etcd": "etcd-server"}
+"""The same for programs that only some clusters need."""
 APPARMOR = Path("/sys/kernel/security/apparmor")
 """There where the kernel confines by AppArmor: the runtime then starts nothing without the parser of its profiles."""
 SEARCH_PATH = os.pathsep.join(["/usr/local/sbin", "/usr/local/bin", "/usr/sbin", "/usr/bin", "/sbin", "/bin"])
@@ -33,7 +35,7 @@ def program(name: str) -> str:
     """The path of a program a node needs. Raises MissingError."""
     found = shutil.which(name, path=SEARCH_PATH)
     if not found:
-        raise MissingError(f"{name} is not installed: apt-get install {PROGRAMS.get(name, name)}")
+        raise MissingError(f"{name} is not installed: apt-get install {(PROGRAMS | OPTIONAL).get(name, name)}")
     return found
 
 

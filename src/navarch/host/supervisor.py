@@ -15,7 +15,7 @@ import shutil
 import signal
 import subprocess
 import time
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -159,8 +159,8 @@ def rotate(log: Path) -> None:
             os.replace(f"{log}.new", f"{log}.1")
 
 
-def supervise(children: Sequence[Child], own_pid_file: Path) -> None:
-    """Runs until SIGTERM, then stops the children in reverse order."""
+def supervise(wanted: Callable[[], Sequence[Child]], own_pid_file: Path) -> None:
+    """Runs until SIGTERM, then stops the children in reverse order. It asks which are wanted whenever it wakes, as at SIGCHLD."""
     me = Process.of(os.getpid())
     assert me
     me.write(own_pid_file)
@@ -171,14 +171,31 @@ def supervise(children: Sequence[Child], own_pid_file: Path) -> None:
     signal.signal(signal.SIGTERM, lambda number, _: stopping.append(number))
     signal.signal(signal.SIGINT, lambda number, _: stopping.append(number))
     signal.signal(signal.SIGCHLD, lambda *_: None)
-    logs = {child.log for child in children} | {child.log.with_name(f"{own_pid_file.stem}.log") for child in children}
+    children = wanted()
     while not stopping:
         _step(children, wake_read)
-        for log in logs:
+        for log in (children[0].log.with_name(f"{own_pid_file.stem}.log"), *(child.log for child in children)):
             rotate(log)
+        children = _follow(children, wanted)
     for child in reversed(children):
         child.stop(10.0)
     own_pid_file.unlink(missing_ok=True)
+
+
+def _follow(children: Sequence[Child], wanted: Callable[[], Sequence[Child]]) -> Sequence[Child]:
+    """Returns the children from now on, and stops the others."""
+    known = {child.name: child for child in children}
+    try:
+        now = [known.pop(child.name, child) for child in wanted()]
+    except Exception as error:  # a damaged file must not end what runs
+        with contextlib.suppress(OSError):
+            print(f"the processes stay as they are: {error}", flush=True)
+        return children
+    for child in known.values():
+        child.stop(10.0)
+        if child.pidfd >= 0:
+            child.died()
+    return now
 
 
 def _step(children: Sequence[Child], wake: int) -> None:

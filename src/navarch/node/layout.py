@@ -5,12 +5,26 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass
 from pathlib import Path
+from typing import NamedTuple
 
 from navarch.kubelet.cgroup_tree import CGROUPFS, CgroupTree
 
 DEFAULT_NAME = "navarch"
 STATE_ROOT = Path("/var/lib/navarch")
 RUN_ROOT = Path("/run/navarch")
+MAX_PLANES = 5
+"""Control planes of one cluster on one machine."""
+
+
+class PlanePorts(NamedTuple):
+    """The ports of one control plane among several, and of its member of etcd."""
+
+    api: int
+    etcd: int
+    etcd_peer: int
+    xds: int
+    controller_manager: int
+    scheduler: int
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -90,6 +104,16 @@ class MachineLayout:
             "scheduler's metrics": self.scheduler_port,
             "xDS server": self.xds_port,
         }
+
+    @property
+    def plane_ports(self) -> range:
+        """Ten ports for each control plane that the machine may have."""
+        first = 23000 + 10 * MAX_PLANES * self.index
+        return range(first, first + 10 * MAX_PLANES)
+
+    def plane(self, number: int) -> PlanePorts:
+        first = self.plane_ports[10 * (number - 1)]
+        return PlanePorts(*range(first, first + len(PlanePorts._fields)))
 
     # -- names in the kernel
 

@@ -16,7 +16,7 @@ from pathlib import Path
 from navarch.host.supervisor import Child, supervise
 
 here = Path(sys.argv[1])
-supervise([Child("sleeper", ["sleep", "60"], here / "run", here / "logs")], here / "supervisor.pid")
+supervise(lambda: [Child("sleeper", ["sleep", "60"], here / "run", here / "logs")], here / "supervisor.pid")
 """
 
 

@@ -9,6 +9,7 @@ SERVICES = {
     "Watch": ("Watch",),
     "Lease": ("LeaseGrant", "LeaseRevoke", "LeaseKeepAlive", "LeaseTimeToLive"),
     "Maintenance": ("Status", "Alarm", "Defragment"),
+    "Cluster": ("MemberList", "MemberAdd", "MemberPromote", "MemberUpdate", "MemberRemove"),
     "Auth": ("Authenticate",),
 }
 PATHS = {method: f"/etcdserverpb.{service}/{method}" for service, methods in SERVICES.items() for method in methods}
@@ -63,6 +64,17 @@ MESSAGES = Tables(
         "AlarmMember": "member_id=1:uint64 alarm=2:int32",
         "DefragmentRequest": "",
         "DefragmentResponse": "header=1:Header",
+        "Member": "id=1:uint64 name=2:string peer_urls=3:[]string client_urls=4:[]string is_learner=5:bool",
+        "MemberListRequest": "",
+        "MemberListResponse": "header=1:Header members=2:[]Member",
+        "MemberAddRequest": "peer_urls=1:[]string is_learner=2:bool",
+        "MemberAddResponse": "header=1:Header member=2:Member members=3:[]Member",
+        "MemberPromoteRequest": "id=1:uint64",
+        "MemberPromoteResponse": "header=1:Header",
+        "MemberUpdateRequest": "id=1:uint64 peer_urls=2:[]string",
+        "MemberUpdateResponse": "header=1:Header",
+        "MemberRemoveRequest": "id=1:uint64",
+        "MemberRemoveResponse": "header=1:Header",
         "AuthenticateRequest": "name=1:string password=2:string",
         "AuthenticateResponse": "header=1:Header token=2:string",
     }
