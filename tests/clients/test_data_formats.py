@@ -100,5 +100,24 @@ def test_a_named_cluster_is_found_beside_a_newer_one(tmp_path: Path) -> None:
     assert existing("old", tmp_path, tmp_path / "run").name == "old"
 
 
+def test_a_folder_goes_back_to_the_format_before_as_it_was(tmp_path: Path) -> None:
+    def changes() -> list[object]:
+        with closing(sqlite3.connect(tmp_path / "store.db")) as database:
+            return database.execute(
+                "SELECT l.revision, l.key, l.value, l.created, p.revision FROM log l"
+                " LEFT JOIN log p ON p.id = l.previous ORDER BY l.id"
+            ).fetchall()
+
+    laid_out(KEPT[1], tmp_path)
+    before = changes()
+    for _ in range(2):
+        data_format.prepare(tmp_path)
+        data_format.roll_back(tmp_path, 2)
+        data_format.roll_back(tmp_path, 2)  # as after a crash
+        assert (data_format.check(tmp_path), changes()) == (2, before)
+    with pytest.raises(data_format.FormatError, match="no way back to format 1"):
+        data_format.roll_back(tmp_path, 1)
+
+
 def digests(folder: Path) -> dict[str, str]:
     return {str(path): hashlib.sha256(path.read_bytes()).hexdigest() for path in folder.rglob("*") if path.is_file()}

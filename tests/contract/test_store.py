@@ -283,7 +283,7 @@ async def test_a_restart_keeps_everything(tmp_path: Path) -> None:
     first = await put(store, "/a", b"1")
     second = await put(store, "/a", b"2")
     await store.commit([Write("/gone", b"x")])
-    await store.commit([Write("/gone", None)])
+    await store.commit([Write("/gone", None)], b"why")
     last = store.revision
     store = await reopened(store, path)
     assert store.revision == last
@@ -292,6 +292,7 @@ async def test_a_restart_keeps_everything(tmp_path: Path) -> None:
     seen: list[Sequence[Event]] = []
     store.watch("/", first, seen.append)
     assert [e.revision for e in seen[0]] == list(range(first, last + 1))
+    assert seen[0][-1].note == b"why"
     await store.compact(last)
     store = await reopened(store, path)
     assert store.compacted == last and store.revision == last
@@ -328,7 +329,7 @@ async def test_a_commit_that_was_refused_and_is_durable_is_seen_by_watches(
 
     def fails_late(connection: sqlite3.Connection, groups: Sequence[Sequence[sqlitefile.Row]]) -> list[Event]:
         append(connection, groups)
-        raise sqlite3.OperationalError("disk I/O error")
+        raise OSError("disk I/O error")
 
     monkeypatch.setattr(sqlitefile, "append", fails_late)
     with pytest.raises(UnavailableError, match="disk I/O error"):

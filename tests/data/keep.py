@@ -33,8 +33,10 @@ def dump(database: Path) -> str:
     connection = sqlite3.connect(database)
     lines = [f"{sql};" for (sql,) in connection.execute("SELECT sql FROM sqlite_master WHERE sql IS NOT NULL")]
     anew = tuple(f"/registry/{prefix}" for prefix in MADE_ANEW)
-    rows = [("meta", row) for row in connection.execute("SELECT * FROM meta")]
-    rows += [("log", row) for row in connection.execute("SELECT * FROM log ORDER BY id") if not row[2].startswith(anew)]
+    lines.append(f"PRAGMA user_version = {connection.execute('PRAGMA user_version').fetchone()[0]};")
+    rows = [("log", row) for row in connection.execute("SELECT * FROM log ORDER BY id") if not row[2].startswith(anew)]
+    revisions = connection.execute("SELECT revision, compacted FROM state").fetchone()
+    rows.append(("state", (*revisions, sum(revisions) + sum(row[1] for _, row in rows))))
     lines += [f"INSERT INTO {table} VALUES ({', '.join(map(literal, row))});" for table, row in rows]
     return "\n".join(lines) + "\n"
 

@@ -1,21 +1,22 @@
 """The format of a data folder: one number for all that Navarch keeps there (objects, keys, certificates, configuration).
 
-A new number is due when an older Navarch would misread what this one writes. Then raise `CURRENT`, add the step to
-`MIGRATIONS`, and keep a folder of the new format beside those in tests/data. `format.json` says which number a folder
+A new number is due when an older Navarch would misread what this one writes. Then raise `CURRENT`, add the steps to
+`MIGRATIONS` and `ROLLBACKS`, and keep a folder of the new format beside those in tests/data. `format.json` says which number a folder
 has, and since which Navarch; folders from before there were numbers have format 1.
 """
 
 from __future__ import annotations
 
 import json  # what judges a machine before anything is installed imports this
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Generator, Mapping
+from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
 from navarch import __version__
 from navarch.host.files import write_atomically
 
-CURRENT = 2
+CURRENT = 3
 FILE = "format.json"
 DATABASE = "store.db"
 
@@ -37,7 +38,24 @@ def _separate_nodes(folder: Path) -> None:
                 (folder / "pki" / f"{name}.{ending}").unlink(missing_ok=True)
 
 
-MIGRATIONS: Mapping[int, Callable[[Path], None]] = {1: _separate_nodes}
+def _add_checksums(folder: Path) -> None:
+    """In format 3 each row of the store has a checksum, and the note of its commit."""
+    from navarch.store import sqliteformats
+
+    if (folder / DATABASE).exists():
+        sqliteformats.add_checksums(folder / DATABASE)
+
+
+def _drop_checksums(folder: Path) -> None:
+    from navarch.store import sqliteformats
+
+    if (folder / DATABASE).exists():
+        sqliteformats.drop_checksums(folder / DATABASE)
+
+
+ROLLBACKS: Mapping[int, Callable[[Path], None]] = {2: _drop_checksums}
+"""Format -> brings a folder back to it from the next one."""
+MIGRATIONS: Mapping[int, Callable[[Path], None]] = {1: _separate_nodes, 2: _add_checksums}
 """Format -> brings a folder from it to the next one. After a crash a step runs again, on what it has changed already."""
 
 
@@ -75,19 +93,42 @@ def prepare(folder: Path) -> None:
         _note(folder, CURRENT)
 
 
+def roll_back(folder: Path, target: int) -> None:
+    """Brings the folder back to an older format, for an older Navarch. Raises FormatError.
+
+    The number is lowered first, so after a crash this can be called again, and `prepare` can go forward instead."""
+    if target == CURRENT:
+        return
+    if target not in ROLLBACKS:
+        raise FormatError(f"there is no way back to format {target}; restore a copy of {folder} from that time")
+    number = check(folder)
+    with _changing(folder, target):
+        for step in range(min(number, CURRENT - 1), target - 1, -1):
+            _note(folder, step)
+            ROLLBACKS[step](folder)
+
+
 def _migrate(folder: Path, number: int) -> None:
-    from navarch.store.interface import ClosedError
+    with _changing(folder, CURRENT):
+        for step in range(number, CURRENT):
+            MIGRATIONS[step](folder)
+            _note(folder, step + 1)
+
+
+@contextmanager
+def _changing(folder: Path, target: int) -> Generator[None]:
+    from navarch.store.interface import ClosedError, UnavailableError
     from navarch.store.sqlitefile import exclusive  # lazily: seldom needed
 
     try:
         with exclusive(folder / DATABASE):
-            for step in range(number, CURRENT):
-                MIGRATIONS[step](folder)
-                _note(folder, step + 1)
+            yield
     except ClosedError as error:
         raise FormatError(
-            f"{error}; end that first (`navarch down --keep-data` does): the data has to change to format {CURRENT}"
+            f"{error}; end that first (`navarch down --keep-data` does): the data has to change to format {target}"
         ) from None
+    except UnavailableError as error:
+        raise FormatError(f"the data cannot change to format {target}: {error.why}") from None
 
 
 def _note(folder: Path, number: int) -> None:

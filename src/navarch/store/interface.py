@@ -115,6 +115,13 @@ class UnavailableError(StatusError):
         self.why = why
 
 
+class DamagedError(UnavailableError):
+    """The store does not hold what was written to it."""
+
+    def __init__(self, store: str, how: str) -> None:
+        super().__init__(f"{store} is damaged: {how}; keep a copy of it, check its disk, and restore a backup")
+
+
 Sink = Callable[[Sequence[Event]], None]
 """Gets the events of one or more whole revisions, in order. Must not block or raise."""
 

@@ -5,26 +5,28 @@ synchronous=FULL). Expectations are judged on the event loop against the newest 
 before what it rests on is durable, a conflict included.
 
 The file is a log: a row for each change, found by key or by revision. Compaction deletes superseded rows and gives the
-space back. History is kept for `history_seconds`, but never more than half of the live data (and 16 MiB).
+space back. History is kept for `history_seconds`, but never more than half of the live data (or 32 MiB).
 
 Where the disk fails or is full, all that was accepted and is not durable is refused, and so is what follows, until a probe
-once a second has been written: what is accepted then rests on what the file holds.
+once a second has been written: what is accepted then rests on what the file holds. Damage stops writes in the same way,
+until the whole file has been verified.
 """
 
 from __future__ import annotations
 
 import asyncio
 import logging
+import os
 import sqlite3
 import threading
 from collections import deque
-from collections.abc import Sequence
+from collections.abc import Callable, Generator, Sequence
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import suppress
+from contextlib import ExitStack, closing, contextmanager, suppress
 from enum import Enum
 from pathlib import Path
 from queue import SimpleQueue
-from typing import NamedTuple
+from typing import NamedTuple, TypeVar
 
 from navarch.machinery.clock import Timer, World
 from navarch.store import sqlitefile
@@ -36,6 +38,7 @@ from navarch.store.interface import (
     Committed,
     CompactedError,
     ConflictError,
+    DamagedError,
     Event,
     FutureError,
     Page,
@@ -46,12 +49,14 @@ from navarch.store.interface import (
 from navarch.store.sqlitefile import Head, Row, Summary
 
 log = logging.getLogger(__name__)
+T = TypeVar("T")
 
-MIN_HISTORY_BYTES = 16 << 20
+MIN_HISTORY_BYTES = 32 << 20
 MAX_BATCH = 1024
 """Transactions that share one commit at most."""
 PROBE_SECONDS = 1.0
 """Between attempts to write to a disk that has failed."""
+DAMAGED_PROBE_SECONDS = 60.0
 
 
 class _Transaction(NamedTuple):
@@ -64,11 +69,12 @@ class _Order(Enum):
     """Jobs of the writer thread that carry nothing."""
 
     RECOVER = 1
-    STOP = 2
+    DEFRAGMENT = 2
+    STOP = 3
 
 
-_Job = list[_Transaction] | int | _Order
-"""Transactions to commit, a revision to compact at, or an order."""
+_Job = list[_Transaction] | int | DamagedError | _Order
+"""Transactions to commit, a revision to compact at, damage that a read has found, or an order."""
 
 
 class _Watch:
@@ -83,18 +89,25 @@ class SqliteStore:
     """Open with `await SqliteStore.open(path, world)`; one process at a time may have a file open."""
 
     def __init__(self, path: Path, world: World, history_seconds: float) -> None:
-        self._path = path
+        self.path = path
         self._world = world
         self._loop = asyncio.get_running_loop()
         self._history_seconds = history_seconds
-        self._lock = sqlitefile.exclusive(path)
-        self._connection = sqlitefile.connect(path)
-        self._connection.executescript(sqlitefile.SCHEMA)
-        found = sqlitefile.summary(self._connection)
+        with ExitStack() as files, sqlitefile.explained(path):
+            files.enter_context(sqlitefile.exclusive(path))
+            if not path.exists():
+                sqlitefile.mark_of(path).unlink(missing_ok=True)
+                path.touch(mode=0o600)  # SQLite gives its other files the same mode
+            self._connection = files.enter_context(closing(sqlitefile.connect(path)))
+            sqlitefile.prepare(self._connection, path)
+            found = sqlitefile.summary(path)
+            self._mark = os.open(sqlitefile.mark_of(path), os.O_WRONLY | os.O_CREAT, 0o600)
+            files.callback(os.close, self._mark)
+            self._files = files.pop_all()
         self._revision, self._compacted = found.revision, found.compacted
         self._take_in(found)
         self._closed = False
-        self._failure = ""
+        self.error: UnavailableError | None = None
         self._tick: list[_Transaction] = []
         self._queue: SimpleQueue[_Job] = SimpleQueue()
         self._late_conflicts: deque[tuple[int, asyncio.Future[Committed], ConflictError]] = deque()
@@ -109,8 +122,8 @@ class SqliteStore:
 
     @staticmethod
     async def open(path: Path, world: World, history_seconds: float = HISTORY_SECONDS) -> SqliteStore:
+        """Verifies the whole file first. Raises UnavailableError, or ClosedError where another process has it."""
         path.parent.mkdir(parents=True, exist_ok=True)
-        path.touch(mode=0o600)  # SQLite gives its other files the same mode
         store = SqliteStore(path, world, history_seconds)
         store._writer.start()
         store._schedule_compaction()
@@ -120,8 +133,7 @@ class SqliteStore:
         """Takes in the file's newest writes: what is accepted from now on rests on them."""
         self._heads = found.heads
         self._accepted = found.revision
-        self._next_row = found.next_row
-        self._live_bytes = found.live_bytes
+        self.live_bytes = found.live_bytes
         self._history_bytes = found.history_bytes
 
     # -- reads
@@ -140,7 +152,7 @@ class SqliteStore:
 
     @property
     def failure(self) -> str:
-        return self._failure
+        return self.error.why if self.error else ""
 
     async def get(self, key: str, revision: int = 0) -> KV | None:
         page = await self._range(key, key + "\0", limit=1, revision=revision)
@@ -158,16 +170,31 @@ class SqliteStore:
         if revision and revision < self._compacted:
             raise CompactedError(self._compacted)
         at = revision or self._revision
-        kvs, remaining = await self._loop.run_in_executor(self._reader, self._read, first, end, at, limit, counted)
-        if revision and revision < self._compacted:  # compacted while we read: the page may lack rows
-            raise CompactedError(self._compacted)
+        kvs, remaining = await self.read(lambda file: sqlitefile.read(file, first, end, at, limit, counted))
+        if at < self._compacted:  # compacted while we read: the page may lack rows
+            return await self._range(first, end, limit, revision, counted)
         return Page(at, kvs, remaining)
 
-    def _read(self, first: str, end: str, at: int, limit: int, counted: bool) -> tuple[list[KV], int]:
-        """On the reader thread."""
-        if self._read_connection is None:
-            self._read_connection = sqlitefile.connect(self._path)
-        return sqlitefile.read(self._read_connection, first, end, at, limit, counted)
+    async def read(self, work: Callable[[sqlite3.Connection], T]) -> T:
+        """Does a short read of the file, off the event loop."""
+
+        def on_reader_thread() -> T:
+            self._read_connection = self._read_connection or sqlitefile.connect_to_read(self.path)
+            return work(self._read_connection)
+
+        with self.minding_damage():
+            return await self._loop.run_in_executor(self._reader, on_reader_thread)
+
+    @contextmanager
+    def minding_damage(self) -> Generator[None]:
+        """Stops writes where a read finds damage."""
+        try:
+            with sqlitefile.explained(self.path):
+                yield
+        except DamagedError as error:
+            if not self.failure:
+                self._queue.put(error)
+            raise
 
     async def fresh(self) -> int:
         self._check_open()
@@ -177,41 +204,42 @@ class SqliteStore:
 
     async def commit(self, writes: Sequence[Write], note: bytes = b"") -> Committed:
         self._check_open()
-        if self._failure:
-            raise UnavailableError(self._failure)
+        if self.error:
+            raise UnavailableError(self.failure)
         future: asyncio.Future[Committed] = self._loop.create_future()
         for write in writes:
             head = self._heads.get(write.key)
             if write.expect is not None and write.expect != (head.revision if head else 0):
                 return await self._conflict(write.key, future)
-        rows = [row for write in writes if (row := self._accept(write, self._accepted + 1, note))]
+        if len(writes) > sqlitefile.ROWS_PER_REVISION:
+            raise ValueError("too many writes for one commit")
+        numbered = enumerate(writes, sqlitefile.first_row(self._accepted + 1))
+        rows = [row for row_id, write in numbered if (row := self._accept(write, row_id, note))]
         revision = self._accepted = self._accepted + bool(rows)
         if not self._tick:
             self._loop.call_soon(self._flush)
         self._tick.append(_Transaction(revision, rows, future))
         return await future
 
-    def _accept(self, write: Write, revision: int, note: bytes) -> Row | None:
+    def _accept(self, write: Write, row_id: int, note: bytes) -> Row | None:
         """The row of a write whose expectation holds, and the head it makes."""
-        head = self._heads.get(write.key)
         if write.only_checks:
             return None
-        if write.value is None:
-            if head is None:
-                return None
-            del self._heads[write.key]
-        row_id, self._next_row = self._next_row, self._next_row + 1
-        created = head.created if head else revision
+        head, revision = self._heads.get(write.key), self._accepted + 1
         if head:
-            self._live_bytes -= head.size + len(write.key)
-            self._history_bytes += head.size + len(write.key)
+            self.live_bytes -= head.size
+            self._history_bytes += head.size
+        elif write.value is None:
+            return None
+        row = Row(row_id, write.key, head.created if head else revision, head.row if head else 0, note, write.value)
+        size = row.size
         if write.value is None:
-            self._history_bytes += len(write.key)
+            del self._heads[write.key]
+            self._history_bytes += size
         else:
-            size = len(write.value)
-            self._heads[write.key] = Head(row_id, created, revision, size)
-            self._live_bytes += size + len(write.key)
-        return Row(row_id, revision, write.key, write.value, created, head.row if head else 0, note)
+            self._heads[write.key] = Head(row_id, row.created, revision, size)
+            self.live_bytes += size
+        return row
 
     async def _conflict(self, key: str, future: asyncio.Future[Committed]) -> Committed:
         """Waits until everything accepted so far is durable: what the answer shows must be."""
@@ -240,20 +268,28 @@ class SqliteStore:
             if isinstance(job, list):
                 job, following = self._gathered(job)
             try:
-                if job is _Order.RECOVER:
-                    self._recover()
+                if failure is None or job is _Order.RECOVER:
+                    with sqlitefile.explained(self.path):
+                        self._do(job)
                     failure = None
-                elif failure is not None:
-                    raise failure
-                elif isinstance(job, list):
-                    self._commit(job)
-                elif isinstance(job, int):
-                    total = sqlitefile.compact(self._connection, job, self._revision)
-                    self._loop.call_soon_threadsafe(self._compaction_done, total)
             except BaseException as error:
                 failure = error
-                self._loop.call_soon_threadsafe(self._fail, str(error), job)
+            if failure is not None:
+                self._loop.call_soon_threadsafe(self._fail, failure, job)
             job = self._queue.get() if following is None else following
+
+    def _do(self, job: _Job) -> None:
+        if isinstance(job, list):
+            self._commit(job)
+        elif isinstance(job, int):
+            self._loop.call_soon_threadsafe(self._compaction_done, sqlitefile.compact(self._connection, job))
+        elif isinstance(job, DamagedError):
+            raise job
+        elif job is _Order.DEFRAGMENT:
+            self._connection.execute("VACUUM")
+            sqlitefile.shrink(self._connection)
+        else:
+            self._recover()
 
     def _gathered(self, job: list[_Transaction]) -> tuple[list[_Transaction], _Job | None]:
         """The job with those that wait behind it, and the first that cannot join."""
@@ -266,15 +302,19 @@ class SqliteStore:
 
     def _commit(self, transactions: list[_Transaction]) -> None:
         events = sqlitefile.append(self._connection, [transaction.rows for transaction in transactions])
+        sqlitefile.write_mark(self._mark, transactions[-1].revision)
         self._loop.call_soon_threadsafe(self._committed, transactions, events)
 
     def _recover(self) -> None:
         """Raises where the disk still takes nothing."""
         with suppress(sqlite3.Error):
             self._connection.close()
-        self._connection = sqlitefile.connect(self._path)
+        self._connection = sqlitefile.connect(self.path)
         self._connection.execute(sqlitefile.PROBE)
-        self._loop.call_soon_threadsafe(self._recovered, sqlitefile.summary(self._connection))
+        found = sqlitefile.summary(self.path)
+        # A commit that was reported as failed may be durable.
+        unreported = sqlitefile.past(self._connection, "", self._revision + 1, found.revision)
+        self._loop.call_soon_threadsafe(self._recovered, found, unreported)
 
     # -- its reports
 
@@ -287,7 +327,7 @@ class SqliteStore:
             _, future, conflict = self._late_conflicts.popleft()
             if not future.done():
                 future.set_exception(conflict)
-        if self._history_bytes > 2 * self._history_limit() and not self._compacting:
+        if self._history_bytes > self._history_limit() and not self._compacting:
             self._compact_by_size()
 
     def _publish(self, revision: int, events: Sequence[Event]) -> None:
@@ -296,32 +336,31 @@ class SqliteStore:
             if mine := [event for event in events if event.key.startswith(watch.prefix)]:
                 watch.sink(mine)
 
-    def _fail(self, error: str, job: _Job) -> None:
+    def _fail(self, error: BaseException, job: _Job) -> None:
         """Refuses what is accepted and not durable, and tries the disk again in a while."""
-        if not self._failure:
-            log.critical("the store takes no writes until its disk does: %s", error)
-        self._failure = error or "the disk failed"
+        error = error if isinstance(error, UnavailableError) else UnavailableError(repr(error))
+        if error.why != self.failure:
+            log.critical("the store takes no writes: %s", error.why)
+        self.error = error
         waiting = [t.future for t in job] if isinstance(job, list) else []
         waiting += [t.future for t in self._tick] + [future for _, future, _ in self._late_conflicts]
         self._tick = []
         self._late_conflicts.clear()
         for future in waiting:
             if not future.done():
-                future.set_exception(UnavailableError(self._failure))
+                future.set_exception(UnavailableError(self.failure))
         if isinstance(job, int):
             self._compacting = False
-        if self._probe is None and not self._closed:
-            self._probe = self._world.call_later(PROBE_SECONDS, self._order_recovery)
+        if (self._probe is None or job is _Order.RECOVER) and not self._closed:
+            confirmed = job is _Order.RECOVER and isinstance(error, DamagedError)
+            seconds = DAMAGED_PROBE_SECONDS if confirmed else PROBE_SECONDS
+            self._probe = self._world.call_later(seconds, lambda: self._queue.put(_Order.RECOVER))
 
-    def _order_recovery(self) -> None:
+    def _recovered(self, found: Summary, unreported: list[Event]) -> None:
         self._probe = None
-        self._queue.put(_Order.RECOVER)
-
-    def _recovered(self, found: Summary) -> None:
-        if found.revision > self._revision:  # a commit that was reported as failed, and is durable
-            self._publish(found.revision, self._past("", self._revision + 1, found.revision))
+        self._publish(found.revision, unreported)
         self._take_in(found)
-        self._failure = ""
+        self.error = None
         log.warning("the store takes writes again")
 
     # -- watches
@@ -339,11 +378,8 @@ class SqliteStore:
 
     def _past(self, prefix: str, first: int, last: int) -> list[Event]:
         """Durable events from the log; a short read, for watches resume near the head."""
-        connection = sqlitefile.connect(self._path)
-        try:
+        with self.minding_damage(), sqlitefile.reading(self.path) as connection:
             return sqlitefile.past(connection, prefix, first, last)
-        finally:
-            connection.close()
 
     # -- compaction
 
@@ -355,17 +391,22 @@ class SqliteStore:
             raise CompactedError(self._compacted)
         self._start_compaction(revision)
 
+    async def defragment(self) -> None:
+        """Writes the file anew, with full pages. Commits wait meanwhile; reads do not."""
+        self._queue.put(_Order.DEFRAGMENT)
+        await self.commit([])
+
     def _start_compaction(self, revision: int) -> None:
         self._compacted = revision
         self._compacting = True
         self._queue.put(revision)
 
-    def _compaction_done(self, total: int) -> None:
+    def _compaction_done(self, freed: int) -> None:
         self._compacting = False
-        self._history_bytes = max(total - self._live_bytes, 0)
+        self._history_bytes -= freed
 
     def _history_limit(self) -> int:
-        return max(self._live_bytes // 2, MIN_HISTORY_BYTES)
+        return max(self.live_bytes // 2, MIN_HISTORY_BYTES)
 
     def _compact_by_size(self) -> None:
         """Too much history: forgets the older half of it."""
@@ -409,4 +450,7 @@ class SqliteStore:
         if self._read_connection:
             self._read_connection.close()
         self._connection.close()
-        self._lock.close()
+        if not self.failure and not Path(f"{self.path}-wal").exists():  # all is in the one file now
+            with suppress(OSError):
+                sqlitefile.mark_of(self.path).unlink()
+        self._files.close()

@@ -1,45 +1,49 @@
-"""The SQLite file: a log with a row for each change, found by key or by revision. Everything here works on a connection and
-blocks; `sqlite.SqliteStore` calls it on its threads."""
+"""The SQLite file: a log with a row for each change, found by key or by revision. Everything here blocks;
+`sqlite.SqliteStore` calls it on its threads.
+
+SQLite believes what the disk returns, so three things are added. Each row has a checksum, which every read verifies. The one row
+of `state` has the sum of them all, which shows rows that are lost. And a file beside the database names the last acknowledged
+revision, since SQLite takes a damaged write-ahead log for one that ends there.
+"""
 
 from __future__ import annotations
 
 import fcntl
+import os
 import sqlite3
+import struct
 from collections.abc import Generator, Sequence
-from contextlib import closing
+from contextlib import closing, contextmanager, suppress
 from io import TextIOWrapper
 from pathlib import Path
-from typing import NamedTuple
+from typing import Any, NamedTuple
+from zlib import crc32
 
-from navarch.store.interface import KV, ClosedError, Event, Page
+from navarch.store.interface import KV, ClosedError, DamagedError, Event, Page, UnavailableError
 
-SCHEMA = """
-CREATE TABLE IF NOT EXISTS log (
-    id INTEGER PRIMARY KEY,
-    revision INTEGER NOT NULL,
-    key TEXT NOT NULL,
-    value BLOB,
-    created INTEGER NOT NULL,
-    previous INTEGER NOT NULL
-);
-CREATE INDEX IF NOT EXISTS log_by_key ON log (key, id);
-CREATE INDEX IF NOT EXISTS log_by_revision ON log (revision);
-CREATE INDEX IF NOT EXISTS log_of_deletes ON log (id) WHERE value IS NULL;
-CREATE TABLE IF NOT EXISTS meta (name TEXT PRIMARY KEY, value INTEGER NOT NULL) WITHOUT ROWID;
-"""
-NEWEST_ROW = "SELECT id FROM log WHERE revision <= ? ORDER BY revision DESC, id DESC LIMIT 1"
-NEWEST_ROWS = "SELECT key, max(id) FROM log WHERE key >= ? AND key < ? AND id <= ? GROUP BY key ORDER BY key"
+FORMAT = 3
+SCHEMA = (
+    "CREATE TABLE log (id INTEGER PRIMARY KEY, checksum INTEGER, key TEXT, created INTEGER, previous INTEGER,"
+    " note BLOB, value BLOB)",
+    "CREATE INDEX log_by_key ON log (key)",
+    "CREATE INDEX log_of_deletes ON log (id) WHERE value IS NULL",
+    "CREATE TABLE state (revision INTEGER, compacted INTEGER, total INTEGER)",
+)
+"""`total` is the sum of `revision`, `compacted` and all checksums."""
+ROWS_PER_REVISION = 1 << 20
+"""A row's id is its revision times this, plus its place in the commit: revisions need no index."""
+ROWS_PER_STATEMENT = 32
+ROW_OVERHEAD = 40
+NEWEST = "SELECT key, max(id) AS id FROM log WHERE key >= ? AND key < ? AND id < ? GROUP BY key"
 """Answered by the index alone, in its order: a page costs what is in it, not what is in the table."""
-ROW = "SELECT key, value, created, revision FROM log WHERE id = ? AND value IS NOT NULL"
-COUNT = """
-SELECT count(*) - coalesce(sum(newest IN (SELECT id FROM log WHERE value IS NULL)), 0)
-FROM (SELECT max(id) AS newest FROM log WHERE key >= ? AND key < ? AND id <= ? GROUP BY key)
-"""
-REVISION = """
-SELECT max(coalesce((SELECT max(revision) FROM log), 1), coalesce((SELECT value FROM meta WHERE name = 'revision'), 1))
-"""
-TOTAL = "SELECT coalesce(sum(length(value) + length(key)), 0) FROM log"
-PROBE = "INSERT INTO meta VALUES ('probe', 1) ON CONFLICT (name) DO UPDATE SET value = value + 1"
+PAGE = f"SELECT newest.key, log.* FROM ({NEWEST} ORDER BY key LIMIT ?) AS newest LEFT JOIN log USING (id)"
+COUNT = f"SELECT count(*) FROM ({NEWEST}) WHERE id NOT IN (SELECT id FROM log WHERE value IS NULL)"
+SIZE = f"{ROW_OVERHEAD} + 2 * length(key) + length(note) + coalesce(length(value), 0)"
+PROBE = f"PRAGMA user_version = {FORMAT}"
+"""Writes a page and changes nothing."""
+DISK_ERRORS = ("IOERR", "CANTOPEN", "READONLY", "BUSY", "LOCKED", "PERM", "PROTOCOL")
+_NUMBERS = struct.Struct("<5q")
+_TWICE = struct.Struct("<2q")
 
 
 class Head(NamedTuple):
@@ -52,15 +56,31 @@ class Head(NamedTuple):
 
 
 class Row(NamedTuple):
-    """A log row to insert."""
+    """One key's change. `previous` is the id of the row that it supersedes, or 0."""
 
     id: int
-    revision: int
     key: str
-    value: bytes | None
     created: int
     previous: int
     note: bytes
+    value: bytes | None
+
+    @property
+    def revision(self) -> int:
+        return self.id // ROWS_PER_REVISION
+
+    @property
+    def size(self) -> int:
+        """About what it takes in table and index, as `SIZE` counts."""
+        return ROW_OVERHEAD + 2 * len(self.key) + len(self.note) + len(self.value or b"")
+
+    def checksum(self) -> int:
+        row_id, key, created, previous, note, value = self
+        numbers = _NUMBERS.pack(row_id, created, previous, len(note), -1 if value is None else len(value))
+        return crc32(b"" if value is None else value, crc32(numbers + note + key.encode()))
+
+    def kv(self) -> KV | None:
+        return None if self.value is None else KV(self.key, self.value, self.created, self.revision)
 
 
 class Summary(NamedTuple):
@@ -68,20 +88,63 @@ class Summary(NamedTuple):
 
     revision: int
     compacted: int
-    next_row: int
     heads: dict[str, Head]
     live_bytes: int
     history_bytes: int
 
 
+class MismatchError(Exception):
+    """The file does not hold what was written to it."""
+
+
+# -- opening
+
+
 def connect(path: Path) -> sqlite3.Connection:
-    connection = sqlite3.connect(path, isolation_level=None, check_same_thread=False, cached_statements=64)
+    connection = sqlite3.connect(path, isolation_level=None, check_same_thread=False)
     connection.executescript(
         "PRAGMA page_size = 8192; PRAGMA auto_vacuum = INCREMENTAL; PRAGMA journal_mode = WAL;"
         "PRAGMA synchronous = FULL; PRAGMA busy_timeout = 10000; PRAGMA journal_size_limit = 16777216;"
-        "PRAGMA cache_size = -8000;"
+        "PRAGMA cache_size = -8000; PRAGMA cell_size_check = ON;"
     )
     return connection
+
+
+def connect_to_read(path: Path) -> sqlite3.Connection:
+    address = f"{path.absolute().as_uri()}?mode=ro"
+    return sqlite3.connect(address, uri=True, isolation_level=None, check_same_thread=False)
+
+
+@contextmanager
+def reading(path: Path) -> Generator[sqlite3.Connection]:
+    """Shows the file as it is at one moment, while others may write. Raises UnavailableError."""
+    with explained(path), closing(connect_to_read(path)) as connection:
+        connection.execute("BEGIN")
+        yield connection
+
+
+@contextmanager
+def writing(connection: sqlite3.Connection) -> Generator[None]:
+    """A transaction, which is durable when the block has ended."""
+    connection.execute("BEGIN IMMEDIATE")
+    with connection:
+        yield
+
+
+@contextmanager
+def explained(path: Path) -> Generator[None]:
+    """Turns what goes wrong with the file into UnavailableError or DamagedError, which say what to do."""
+    try:
+        yield
+    except MismatchError as error:
+        raise DamagedError(str(path), str(error)) from None
+    except (sqlite3.Error, UnicodeDecodeError) as error:
+        code = getattr(error, "sqlite_errorname", "").removeprefix("SQLITE_")
+        if code == "FULL":
+            raise UnavailableError(f"the disk of {path} is full; free some space there") from None
+        if code.startswith(DISK_ERRORS):
+            raise UnavailableError(f"{path}: {error}; check its disk (df, dmesg) and its permissions") from None
+        raise DamagedError(str(path), "SQLite cannot read it") from None  # its own words may quote a secret
 
 
 def exclusive(path: Path) -> TextIOWrapper:
@@ -95,61 +158,135 @@ def exclusive(path: Path) -> TextIOWrapper:
     return lock
 
 
-def summary(connection: sqlite3.Connection) -> Summary:
-    """Reads every key, and no value."""
-    meta = dict(connection.execute("SELECT name, value FROM meta").fetchall())
-    row = connection.execute("SELECT max(id) FROM log").fetchone()[0]
+def format_of(connection: sqlite3.Connection) -> int:
+    """Returns 0 for a new file, and 2 for one from before files had a number."""
+    if connection.execute("SELECT 1 FROM sqlite_master WHERE name = 'meta'").fetchone():
+        return 2
+    return connection.execute("PRAGMA user_version").fetchone()[0]
+
+
+def create(connection: sqlite3.Connection, revision: int = 1, compacted: int = 1) -> None:
+    """Makes the tables, in the caller's transaction."""
+    for statement in (*SCHEMA, PROBE):
+        connection.execute(statement)
+    connection.execute("INSERT INTO state VALUES (?, ?, ?)", (revision, compacted, revision + compacted))
+
+
+def prepare(connection: sqlite3.Connection, path: Path) -> None:
+    """Gives a new file its tables. In an old one, syncs what a killed process has written: it is about to be shown."""
+    if not format_of(connection):
+        with writing(connection):
+            create(connection)
+    with suppress(FileNotFoundError), open(f"{path}-wal", "rb") as wal:
+        os.fsync(wal)
+
+
+# -- the last acknowledged revision
+
+
+def mark_of(path: Path) -> Path:
+    """Names the file that has the last acknowledged revision, until the store is closed. It is never synced, so it may lag."""
+    return path.with_name(path.name + "-acknowledged")
+
+
+def write_mark(descriptor: int, revision: int) -> None:
+    with suppress(OSError):
+        os.pwrite(descriptor, _TWICE.pack(revision, revision), 0)
+
+
+def _read_mark(path: Path) -> int:
+    with suppress(FileNotFoundError, struct.error):
+        return min(_TWICE.unpack(mark_of(path).read_bytes()))
+    return 0
+
+
+# -- verifying
+
+
+def _verified(columns: Sequence[Any]) -> Row:
+    row = Row(columns[0], *columns[2:])
+    try:
+        if row.checksum() == columns[1]:
+            return row
+    except (TypeError, AttributeError, struct.error):  # a column has changed its type, or a join found nothing
+        pass
+    raise MismatchError(f"revision {row.revision} fails its checksum" if row.id else "a row is missing")
+
+
+def verify_structure(connection: sqlite3.Connection, path: Path) -> tuple[int, int]:
+    """Verifies all but the content of rows, as a transaction's first read. Returns the newest and the compacted revision."""
+    acknowledged = _read_mark(path)
+    if (number := format_of(connection)) != FORMAT:
+        raise UnavailableError(
+            f"{path} has format {number}, and this Navarch reads {FORMAT}; starting its cluster converts an older one"
+        )
+    if not {sql for (sql,) in connection.execute("SELECT sql FROM sqlite_master")} >= set(SCHEMA):
+        raise MismatchError("its tables have changed")
+    if connection.execute("PRAGMA integrity_check(1)").fetchall() != [("ok",)]:
+        raise MismatchError("its pages or indexes contradict each other")
+    balanced = "total = revision + compacted + (SELECT coalesce(sum(checksum), 0) FROM log)"
+    match connection.execute(f"SELECT revision, compacted FROM state WHERE {balanced}").fetchall():
+        case [(int(revision), int(compacted))] if revision >= acknowledged:
+            return revision, compacted
+        case [(int(revision), int())]:
+            lost = f"the acknowledged revisions {revision + 1} to {acknowledged} are lost"
+            raise MismatchError(f"{lost} (to go on without them, remove {mark_of(path)})")
+        case _:
+            raise MismatchError("its checksums do not add up, so rows are lost or changed")
+
+
+def rows_after(connection: sqlite3.Connection, row_id: int, limit: int) -> list[Row]:
+    found = connection.execute("SELECT * FROM log WHERE id > ? ORDER BY id LIMIT ?", (row_id, limit))
+    return list(map(_verified, found.fetchall()))
+
+
+def summary(path: Path) -> Summary:
+    """Reads and verifies the whole file, which may be in use. Raises UnavailableError."""
     heads: dict[str, Head] = {}
-    live_bytes = 0
-    live = connection.execute(
-        "SELECT key, id, created, revision, length(value) FROM log"
-        " WHERE id IN (SELECT max(id) FROM log GROUP BY key) AND value IS NOT NULL"
-    )
-    for key, row_id, created, revision, size in live:
-        heads[key] = Head(row_id, created, revision, size)
-        live_bytes += size + len(key)
-    total: int = connection.execute(TOTAL).fetchone()[0]
-    return Summary(
-        revision=connection.execute(REVISION).fetchone()[0],
-        compacted=meta.get("compacted", 1),
-        next_row=max(row or 0, meta.get("row", 0)) + 1,
-        heads=heads,
-        live_bytes=live_bytes,
-        history_bytes=max(total - live_bytes, 0),
-    )
+    total = 0
+    with reading(path) as connection:
+        revision, compacted = verify_structure(connection, path)
+        for row in map(_verified, connection.execute("SELECT * FROM log ORDER BY id")):
+            total += (size := row.size)
+            if row.value is None:
+                heads.pop(row.key, None)
+            else:
+                heads[row.key] = Head(row.id, row.created, row.revision, size)
+    live = sum(head.size for head in heads.values())
+    return Summary(revision, compacted, heads, live, total - live)
+
+
+# -- reading
 
 
 def read(
     connection: sqlite3.Connection, first: str, end: str, at: int, limit: int, counted: bool
 ) -> tuple[list[KV], int]:
     """Keys from `first` to before `end` as of revision `at`, and how many follow them."""
-    last = connection.execute(NEWEST_ROW, (at,)).fetchone()
-    if last is None:
-        return [], 0
     kvs: list[KV] = []
     start, wanted = first, limit + 1 if limit else -1
     while True:
-        newest = connection.execute(f"{NEWEST_ROWS} LIMIT {wanted}", (start, end, *last)).fetchall()
-        for _, row_id in newest:
-            if row := connection.execute(ROW, (row_id,)).fetchone():
-                kvs.append(KV(*row))
+        newest = connection.execute(PAGE, (start, end, first_row(at + 1), wanted)).fetchall()
+        for key, *columns in newest:
+            row = _verified(columns)
+            if row.key != key or key < start:
+                raise MismatchError("its index contradicts its rows")
+            start = key + "\0"
+            if kv := row.kv():
+                kvs.append(kv)
         if not limit or len(kvs) > limit or len(newest) < wanted:
             break
-        start = newest[-1][0] + "\0"
     if not limit or len(kvs) <= limit:
         return kvs, 0
     if not counted:
         return kvs[:limit], 1
-    rest = connection.execute(COUNT, (kvs[limit].key, end, *last)).fetchone()[0]
-    return kvs[:limit], rest
+    return kvs[:limit], connection.execute(COUNT, (kvs[limit].key, end, first_row(at + 1))).fetchone()[0]
 
 
 def snapshot(path: Path, limit: int) -> Generator[Page]:
-    """Yields everything at the newest revision, in pages, while another process may write and compact the file."""
-    address = f"{path.absolute().as_uri()}?mode=ro"
-    with closing(sqlite3.connect(address, uri=True, isolation_level=None, check_same_thread=False)) as connection:
-        connection.execute("BEGIN")
-        revision, start = connection.execute(REVISION).fetchone()[0], ""
+    """Yields everything at the newest revision, verified and in pages, while another process may write and compact the file."""
+    with reading(path) as connection:
+        revision, start = verify_structure(connection, path)[0], ""
         while True:
             page = Page(revision, *read(connection, start, after(""), revision, limit, counted=False))
             yield page
@@ -160,56 +297,87 @@ def snapshot(path: Path, limit: int) -> Generator[Page]:
 
 def past(connection: sqlite3.Connection, prefix: str, first: int, last: int) -> list[Event]:
     """The events of revisions `first` to `last`."""
-    rows = connection.execute(
-        "SELECT l.revision, l.key, l.value, p.key, p.value, p.created, p.revision FROM log l"
-        " LEFT JOIN log p ON p.id = l.previous"
-        " WHERE l.revision BETWEEN ? AND ? AND l.key >= ? AND l.key < ? ORDER BY l.id",
-        (first, last, prefix, after(prefix)),
+    found = connection.execute(
+        "SELECT * FROM log NOT INDEXED WHERE id >= ? AND id < ? AND key >= ? AND key < ? ORDER BY id",
+        (first_row(first), first_row(last + 1), prefix, after(prefix)),
     )
-    return [Event(r[0], r[1], r[2], KV(*r[3:]) if r[3] is not None else None) for r in rows]
+    return _events(connection, list(map(_verified, found.fetchall())))
+
+
+def _events(connection: sqlite3.Connection, rows: Sequence[Row]) -> list[Event]:
+    previous: dict[int, KV | None] = {}
+    if wanted := [row.previous for row in rows if row.previous]:
+        found = connection.execute("SELECT * FROM log WHERE id IN (SELECT value FROM json_each(?))", (str(wanted),))
+        previous = {row.id: row.kv() for row in map(_verified, found.fetchall())}
+        if len(previous) != len(wanted):
+            raise MismatchError("a row is missing")
+    return [Event(row.revision, row.key, row.value, previous.get(row.previous), row.note) for row in rows]
+
+
+# -- writing
 
 
 def append(connection: sqlite3.Connection, groups: Sequence[Sequence[Row]]) -> list[Event]:
     """Writes all rows durably, or none. Returns their events."""
-    connection.execute("BEGIN IMMEDIATE")
-    try:
-        events = [_insert(connection, row) for rows in groups for row in rows]
-        connection.execute("COMMIT")
-    except BaseException:
-        connection.rollback()
-        raise
-    return events
+    rows = [row for group in groups for row in group]
+    if not rows:
+        return []
+    with writing(connection):
+        insert(connection, rows)
+        return _events(connection, rows)
 
 
-def _insert(connection: sqlite3.Connection, row: Row) -> Event:
-    previous: KV | None = None
-    if row.previous:
-        found = connection.execute("SELECT key, value, created, revision FROM log WHERE id = ?", (row.previous,))
-        previous = KV(*found.fetchone())
-    connection.execute("INSERT INTO log VALUES (?, ?, ?, ?, ?, ?)", row[:6])
-    return Event(row.revision, row.key, row.value, previous, row.note)
+def insert(connection: sqlite3.Connection, rows: Sequence[Row]) -> None:
+    """Adds rows in the caller's transaction, many with one statement: each makes the thread wait for the interpreter."""
+    total = 0
+    for start in range(0, len(rows), ROWS_PER_STATEMENT):
+        some = rows[start : start + ROWS_PER_STATEMENT]
+        values: list[object] = []
+        for row in some:
+            total += (checksum := row.checksum())
+            values += (row.id, checksum, *row[1:])
+        # OR FAIL spares SQLite a journal for the statement; the whole transaction is rolled back anyway.
+        connection.execute("INSERT OR FAIL INTO log VALUES " + ",".join(["(?,?,?,?,?,?,?)"] * len(some)), values)
+    connection.execute(
+        "UPDATE state SET revision = max(revision, :new), total = total + :added + max(:new - revision, 0)",
+        {"new": rows[-1].revision, "added": total},
+    )
 
 
-def compact(connection: sqlite3.Connection, revision: int, newest: int) -> int:
-    """Deletes what was superseded or deleted at `revision`, and gives the space back. Returns the bytes that are left."""
-    connection.execute("BEGIN IMMEDIATE")
-    try:
-        connection.execute(
-            "INSERT INTO meta VALUES ('compacted', ?1), ('revision', ?2), ('row', (SELECT max(id) FROM log))"
-            " ON CONFLICT (name) DO UPDATE SET value = excluded.value",
-            (revision, newest),
-        )
-        superseded = connection.execute(
-            "DELETE FROM log WHERE id IN (SELECT previous FROM log WHERE revision <= ? AND previous > 0)", (revision,)
-        ).rowcount
-        tombstones = connection.execute("DELETE FROM log WHERE revision <= ? AND value IS NULL", (revision,)).rowcount
-        connection.execute("COMMIT")
-    except BaseException:
-        connection.rollback()
-        raise
-    if superseded + tombstones:
-        connection.executescript("PRAGMA incremental_vacuum; PRAGMA wal_checkpoint(TRUNCATE);")
-    return connection.execute(TOTAL).fetchone()[0]
+def compact(connection: sqlite3.Connection, revision: int) -> int:
+    """Deletes what was superseded or deleted at `revision`, and gives the space back. Returns the size of those rows."""
+    span = "new.id >= :first AND new.id < :end"
+    dead = (
+        f"log WHERE id IN (SELECT previous FROM log new WHERE {span}"
+        f" UNION ALL SELECT id FROM log new WHERE {span} AND value IS NULL)"
+    )
+    astray = (
+        "SELECT 1 FROM log new LEFT JOIN log old ON old.id = new.previous AND old.id < new.id"
+        f" WHERE {span} AND new.previous AND old.key IS NOT new.key"
+    )
+    with writing(connection):
+        (before,) = connection.execute("SELECT compacted FROM state").fetchone()
+        ends = {"first": first_row(before + 1), "end": first_row(revision + 1)}
+        if connection.execute(astray, ends).fetchall():
+            raise MismatchError("a row is missing")
+        total, size = connection.execute(f"SELECT sum(checksum), sum({SIZE}) FROM {dead}", ends).fetchone()
+        connection.execute(f"DELETE FROM {dead}", ends)
+        change = revision - before - (total or 0)
+        connection.execute("UPDATE state SET compacted = ?, total = total + ?", (revision, change))
+    if size:
+        shrink(connection)
+    return size or 0
+
+
+def shrink(connection: sqlite3.Connection) -> None:
+    """Gives free pages and the write-ahead log back to the disk. It waits for no long reader, since writes wait for it."""
+    connection.executescript(
+        "PRAGMA incremental_vacuum; PRAGMA busy_timeout = 20; PRAGMA wal_checkpoint(TRUNCATE); PRAGMA busy_timeout = 10000;"
+    )
+
+
+def first_row(revision: int) -> int:
+    return revision * ROWS_PER_REVISION
 
 
 def after(prefix: str) -> str:
