@@ -6,9 +6,12 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
+import orjson
+
 from navarch.api.kind import Version
 from navarch.apiserver.admission.interface import Body, Note
 from navarch.apiserver.request import User
+from navarch.machinery.clock import World
 from navarch.machinery.types import Obj
 
 IGNORE_ERRORS = "ignoreStoreReadErrorWithClusterBreakingPotential"
@@ -35,6 +38,8 @@ class Call:
     subresource: str = ""
     manager: str = ""
     """The field manager: what the client named, else the first word of its user agent."""
+    session: str = ""
+    """What the client calls the command that this request is part of."""
     dry_run: bool = False
     options: Obj = field(default_factory=dict)
     """The CreateOptions, UpdateOptions, PatchOptions or DeleteOptions, for admission."""
@@ -45,6 +50,10 @@ class Call:
     face: SubresourceView | None = None
     heavy: bool = False
     """What it brings is large, and judged on a thread (offload.py)."""
+
+    def commit_note(self, world: World) -> bytes:
+        """Says who writes, and when, as history/log.py reads it."""
+        return orjson.dumps((world.now(), self.user.name, self.manager, self.session))
 
 
 @dataclass(slots=True, kw_only=True)

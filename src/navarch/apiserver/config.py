@@ -14,6 +14,7 @@ from navarch.apiserver.audit.policy import Policy
 from navarch.apiserver.auth.configuration import Authentication
 from navarch.apiserver.outbound.reverse_proxy import KubeletAccess
 from navarch.apiserver.request import User
+from navarch.history.config import HistoryConfig
 from navarch.store.encryption.configuration import Rules
 
 
@@ -48,6 +49,8 @@ class ApiServerConfig:
     """What is logged of requests, and where; None: nothing."""
     encryption: Rules = ()
     """How values are encrypted in the store, by prefix of their keys."""
+    history: HistoryConfig | None = None
+    """Where the log of changes is kept; None: nowhere."""
     fairness: bool = True
     """API Priority and Fairness; without it, only how many reads and writes are under way is bounded."""
     max_reads: int = 400

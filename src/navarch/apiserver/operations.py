@@ -148,6 +148,8 @@ class Operations:
                 version=call.version,
                 namespace=entry.namespace,
                 name=entry.name,
+                manager=call.manager,
+                session=call.session,
                 dry_run=call.dry_run,
                 options=call.options,
                 warnings=call.warnings,

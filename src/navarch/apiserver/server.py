@@ -8,6 +8,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Awaitable, Iterator
 from contextlib import suppress
+from typing import TYPE_CHECKING
 
 from navarch import __version__
 from navarch.api.scheme import kinds
@@ -27,7 +28,7 @@ from navarch.apiserver.auth.legacytokens import LegacyTokens
 from navarch.apiserver.auth.node import NodeAuthorizer
 from navarch.apiserver.auth.rbac import RbacAuthorizer
 from navarch.apiserver.auth.tokens import ServiceAccountTokens
-from navarch.apiserver.auth.union import AlwaysAllow, PrivilegedGroups, UnionAuthorizer
+from navarch.apiserver.auth.union import AlwaysAllow, PrivilegedGroups, SelfAuthorizingPaths, UnionAuthorizer
 from navarch.apiserver.auth.x509 import ClientCertificates
 from navarch.apiserver.bootstrap import system_objects
 from navarch.apiserver.bootstrap.flowschema_status import FlowStatuses
@@ -66,6 +67,7 @@ from navarch.apiserver.storage.watchcache import CacheSet
 from navarch.apiserver.storage_map import connect_handlers, registry_for, subresource_handlers
 from navarch.apiserver.usage.scraper import Scraper, kubelets
 from navarch.client.resources import FLOW_SCHEMAS, PRIORITY_LEVELS, SECRETS
+from navarch.history.config import PATH as HISTORY_PATH
 from navarch.http.client import nowhere
 from navarch.machinery import errors
 from navarch.machinery.clock import World
@@ -74,6 +76,9 @@ from navarch.machinery.types import GroupResource, Obj
 from navarch.store.encryption.store import EncryptedStore
 from navarch.store.interface import Store
 from navarch.store.shared import SharedStore
+
+if TYPE_CHECKING:
+    from navarch.history.recorder import Recorder
 
 MASTERS = "system:masters"
 SYSTEM = User("system:apiserver", groups=(MASTERS, "system:authenticated"))
@@ -86,7 +91,9 @@ def make_core(store: Store, world: World, config: ApiServerConfig) -> tuple[Core
     scheme = Scheme(config.features.served(kinds()))
     caches = CacheSet(store, scheme.kinds)
     rbac = RbacAuthorizer(caches)
-    usual = UnionAuthorizer((PrivilegedGroups(MASTERS), NodeAuthorizer(caches), rbac))
+    usual = UnionAuthorizer(
+        (PrivilegedGroups(MASTERS), NodeAuthorizer(caches), rbac, SelfAuthorizingPaths(HISTORY_PATH))
+    )
     registries: dict[GroupResource, Registry] = {}
     core = Core(
         world=world,
@@ -165,6 +172,7 @@ class ApiServer:
         self._rest = Rest(core, self.resources, operations)
         self.routes = Routes(core, self._aggregator, self.tokens, self.metrics)
         self.routes.extra |= zpages.handlers(world, __version__, self.routes.paths, config.flags)
+        self._recorder = self._history(store)
         self.fairness = self._fair()
         self.handle: Handler = self._chain()
         """Answers an HTTP request: all filters, then the resource or path it names."""
@@ -242,6 +250,16 @@ class ApiServer:
         policy, file = self.core.config.audit
         return Audit(policy, AuditLog(file, self._typed, self.world, self.metrics), self.world)
 
+    def _history(self, store: Store) -> Recorder | None:
+        if self.core.config.history is None:
+            return None
+        from navarch.apiserver.history.endpoint import HistoryEndpoint
+        from navarch.history.recorder import Recorder
+
+        recorder = Recorder(store, self.world, self.core.config.history)
+        self.routes.below[HISTORY_PATH] = HistoryEndpoint(self.core, recorder).handle
+        return recorder
+
     def _typed(self, asked: Attributes) -> tuple[str, str]:
         """Kind and schema of what a request's body is."""
         resource = GroupResource(asked.group, asked.resource)
@@ -302,6 +320,8 @@ class ApiServer:
     async def start(self) -> None:
         """Loads the caches and makes sure of the objects that every cluster has."""
         core, steps = self.core, self.core.progress.steps
+        if self._recorder is not None:
+            await self._recorder.start()
         await core.caches.start()
         steps.add("caches")
         await system_objects.ensure(core, self.system)
@@ -342,6 +362,8 @@ class ApiServer:
             await self.core.store.release()
         if self.audit is not None:
             await self.audit.log.close()
+        if self._recorder is not None:
+            await self._recorder.stop()
         self._pools.close()
         self._webhooks.close()
         self.core.caches.stop()

@@ -12,7 +12,8 @@ from typing import TYPE_CHECKING
 import click
 
 from navarch.cli.access import access_options, flags
-from navarch.cli.common import feature_options, kubernetes_version_option
+from navarch.cli.common import feature_options, history_options, kubernetes_version_option
+from navarch.history import config as history
 
 if TYPE_CHECKING:
     from navarch.api.features import Features
@@ -101,6 +102,7 @@ if TYPE_CHECKING:
     help="Writes at once; with fairness, both together are the seats that priority levels share.",
 )
 @access_options
+@history_options
 @feature_options
 @kubernetes_version_option
 @click.option("--controllers/--no-controllers", default=False, help="Run the controllers in the same process.")
@@ -133,6 +135,8 @@ def command(
     enable_priority_and_fairness: bool,
     max_requests_inflight: int,
     max_mutating_requests_inflight: int,
+    history_seconds: float,
+    history_megabytes: int,
     feature_gates: str,
     runtime_config: str,
     kubernetes_version: str,
@@ -170,6 +174,7 @@ def command(
             advertise_port=secure_port,
             client_ca_pem=pki_paths.ca_cert.read_bytes() + (client_ca_file.read_bytes() if client_ca_file else b""),
             flags=flags(),
+            history=history.in_folder(data_dir, history_seconds, history_megabytes) if data_dir else None,
             issuer=service_account_issuer,
             always_allow=_always_allow(authorization_mode),
             fairness=enable_priority_and_fairness,

@@ -13,10 +13,11 @@ import click
 from click.shell_completion import CompletionItem
 
 from navarch.api import releases
-from navarch.cli.parameters import OwnAddresses
+from navarch.cli.parameters import Duration, OwnAddresses
 from navarch.cluster import state
 from navarch.cluster.config import ClusterConfig
 from navarch.cluster.errors import ClusterError
+from navarch.history.config import DEFAULT_MEGABYTES, DEFAULT_SECONDS
 from navarch.machinery.types import Obj
 from navarch.node.config import NodeConfig
 from navarch.node.layout import DEFAULT_NAME, RUN_ROOT, STATE_ROOT, MachineLayout
@@ -96,6 +97,31 @@ def machine_options(function: F) -> F:
             "node_ips",
             type=OwnAddresses(),
             help="Where other nodes reach this machine, if it is on several networks.",
+        ),
+    ):
+        function = option(function)
+    return function
+
+
+def history_options(function: F) -> F:
+    """The budget of the log of changes."""
+    for option in (
+        click.option(
+            "--history-size",
+            "history_megabytes",
+            type=click.IntRange(0, 1 << 20),
+            metavar="MIB",
+            default=DEFAULT_MEGABYTES,
+            show_default=True,
+            help="How much of the disk history may take.",
+        ),
+        click.option(
+            "--history-age",
+            "history_seconds",
+            type=Duration(),
+            default=f"{DEFAULT_SECONDS // 3600}h",
+            show_default=True,
+            help="How long changes are kept for `navarch history` and `undo`; 0 records none.",
         ),
     ):
         function = option(function)

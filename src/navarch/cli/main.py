@@ -24,6 +24,12 @@ SECTIONS = {
         "image": "Load images into a cluster.",
         "why": "Say why a pod is where it is, or what stops a connection.",
     },
+    "The past": {
+        "history": "Say who changed what, and when.",
+        "get": "Print an object as it was.",
+        "diff": "Show how the cluster differs between two moments.",
+        "undo": "Take changes back.",
+    },
     "More machines": {
         "token": "Print the line with which another machine joins.",
         "join": "Make this machine a node of a cluster elsewhere.",

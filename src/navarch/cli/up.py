@@ -12,6 +12,7 @@ from navarch.cli.common import (
     command_for,
     explained,
     feature_options,
+    history_options,
     judge_machine,
     kubernetes_version_option,
     locked,
@@ -68,6 +69,7 @@ from navarch.cluster.options import FAMILIES, Options
 @click.option("--encrypted/--no-encrypted", help="Encrypt the pod network between nodes, with WireGuard.")
 @click.option("--hardened/--no-hardened", help="Follow the CIS benchmark: Pod Security `baseline`, seccomp, and more.")
 @machine_options
+@history_options
 @feature_options
 @kubernetes_version_option
 @quiet_option

@@ -40,6 +40,7 @@ class AdminApi:
             urllib.request.ProxyHandler({}), urllib.request.HTTPSHandler(context=context)
         )
         self.server: str = cluster["server"]
+        self.headers = {"User-Agent": "navarch"}
 
     @staticmethod
     def of(config: ClusterConfig, server: str = "") -> AdminApi:
@@ -59,7 +60,7 @@ class AdminApi:
         """Returns the decoded JSON answer; a patch is a merge patch. Raises OSError, which urllib's errors are."""
         headers = {
             "Content-Type": "application/merge-patch+json" if method == "PATCH" else "application/json",
-            "User-Agent": "navarch",
+            **self.headers,
         }
         request = urllib.request.Request(
             self.server + path, orjson.dumps(body) if body else None, headers, method=method

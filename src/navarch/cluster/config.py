@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 
 from navarch.api import releases
 from navarch.cluster.data_format import DATABASE
+from navarch.history.config import DEFAULT_MEGABYTES, DEFAULT_SECONDS
 from navarch.machinery.go_text import host_port
 from navarch.node.config import NodeConfig
 from navarch.node.layout import MachineLayout
@@ -45,6 +46,9 @@ class ClusterConfig:
     """Which alpha features are on, and which alpha versions are served, as the options of these names say it."""
     kubernetes_version: str = releases.DEFAULT
     """The release whose API is served."""
+    history_seconds: float = DEFAULT_SECONDS
+    history_megabytes: int = DEFAULT_MEGABYTES
+    """The budget of the log of changes."""
 
     store: str = EMBEDDED
     """That, OWN_ETCD, or the address of somebody else's etcd."""

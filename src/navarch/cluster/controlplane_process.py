@@ -26,6 +26,7 @@ from navarch.cluster.config import LOOPBACK, NODE_PORT_RANGE, ClusterConfig
 from navarch.cluster.controlplane import ApiProcess, ControlPlane, ServingConfig, done_before
 from navarch.cluster.leadership import lead
 from navarch.cluster.own_store import open_own
+from navarch.history import config as history
 from navarch.http.tls import TlsConfig
 from navarch.machinery.clock import RealWorld
 from navarch.node import renumbering
@@ -55,6 +56,7 @@ def server_config(config: ClusterConfig, paths: pki.Paths) -> ApiServerConfig:
         advertise_port=config.api_port,
         client_ca_pem=paths.ca_cert.read_bytes(),
         kubelets=KubeletAccess(certificate=paths.kubelet_client.cert, key=paths.kubelet_client.key, ca=paths.ca_cert),
+        history=history.in_folder(config.layout.state, config.history_seconds, config.history_megabytes),
         token_key_pem=paths.sa_key.read_bytes(),
     )
     files = AccessFiles.at(config.layout.state, config.layout.logs)

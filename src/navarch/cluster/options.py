@@ -33,6 +33,8 @@ class Options:
     runtime_config: str | None = None
     kubernetes_version: str | None = None
     store: str | None = None
+    history_seconds: float | None = None
+    history_megabytes: int | None = None
     node_ips: tuple[str, ...] | None = None
     pod_cidrs: tuple[str, ...] | None = None
     service_cidrs: tuple[str, ...] | None = None

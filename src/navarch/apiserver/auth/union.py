@@ -26,6 +26,17 @@ class PrivilegedGroups:
         return NO_OPINION if self._groups.isdisjoint(attributes.user.groups) else ALLOWED
 
 
+class SelfAuthorizingPaths:
+    """Lets every known user reach the paths below a prefix, whose handler asks for each object that it shows."""
+
+    def __init__(self, prefix: str) -> None:
+        self._prefix = prefix
+
+    def authorize(self, attributes: Attributes) -> Decision:
+        below = not attributes.is_resource and attributes.path.startswith(self._prefix)
+        return ALLOWED if below and "system:authenticated" in attributes.user.groups else NO_OPINION
+
+
 class UnionAuthorizer:
     """Asks several authorizers in turn: the first that decides, decides."""
 

@@ -57,13 +57,13 @@ class CustomRegistry(Registry):
     def rules(self, subresource: str) -> tuple[Any, ValidateUpdate]:
         raise errors.path_not_found()
 
-    async def _commit(self, key: str, obj: Obj, expect: int) -> Entry:
+    async def _commit(self, call: Call, key: str, obj: Obj, expect: int) -> Entry:
         view = self.view
         stored = await view.stored(obj)
         value = view.encode(stored)
         view.written(key, value, stored)
         try:
-            committed = await self.core.store.commit((Write(key, value, expect),))
+            committed = await self.core.store.commit((Write(key, value, expect),), call.commit_note(self.core.world))
         except BaseException:
             view.base.refused(key, value)
             raise

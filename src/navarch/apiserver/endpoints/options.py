@@ -11,6 +11,7 @@ from navarch.api.schemas import schema
 from navarch.apiserver.call import IGNORE_ERRORS, DeleteOptions, ListOptions
 from navarch.apiserver.negotiate import read_body
 from navarch.apiserver.request import Request, flag
+from navarch.history.config import SESSION_HEADER
 from navarch.machinery import errors
 from navarch.machinery.errors import FieldErrors
 from navarch.machinery.normalise import normalise
@@ -132,6 +133,12 @@ def delete_tree(asked: DeleteOptions, dry_run: bool) -> Obj:
     if preconditions := {name: value for name, value in given.items() if value is not None}:
         tree["preconditions"] = preconditions
     return tree
+
+
+def session_of(request: Request) -> str:
+    """Returns the id of the command that a request is part of; empty where there is none, or a strange one."""
+    session = request.headers.get(SESSION_HEADER, "")
+    return session if len(session) <= 64 and session.isprintable() else ""
 
 
 def manager_of_agent(agent: str) -> str:

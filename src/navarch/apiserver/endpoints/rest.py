@@ -225,6 +225,7 @@ class Rest:
             name=target.name,
             subresource=subresource,
             manager=manager or options.manager_of_agent(request.headers.get("user-agent", "")),
+            session=options.session_of(request),
             dry_run=dry_run,
             options=options.options_tree(request, kind),
             warnings=request.warnings,

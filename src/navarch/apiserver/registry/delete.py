@@ -75,7 +75,7 @@ async def delete_corrupt(registry: Deletable, call: Call, options: DeleteOptions
     key = registry.cache.key(call.namespace, call.name)
     found = registry.cache.corrupt[key]
     try:
-        await registry.core.store.commit((Write(key, None, found.revision),))
+        await registry.core.store.commit((Write(key, None, found.revision),), call.commit_note(registry.core.world))
     except ConflictError:
         raise errors.conflict(registry.resource, call.name) from None
 

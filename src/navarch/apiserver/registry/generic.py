@@ -189,7 +189,7 @@ class Registry:
             if call.dry_run:
                 return self._unstored(key, obj)
             try:
-                entry = await self._commit(key, obj, 0)
+                entry = await self._commit(call, key, obj, 0)
             except ConflictError:
                 raise errors.already_exists(self.resource, name) from None
             done = True
@@ -300,7 +300,7 @@ class Registry:
                 return existing
             if call.dry_run:
                 return self._unstored(existing.key, obj)
-            entry = await self._commit(existing.key, obj, existing.revision)
+            entry = await self._commit(call, existing.key, obj, existing.revision)
             done = True
             return entry
         finally:
@@ -365,7 +365,7 @@ class Registry:
 
     # -- committing
 
-    async def _commit(self, key: str, obj: Obj, expect: int) -> Entry:
+    async def _commit(self, call: Call, key: str, obj: Obj, expect: int) -> Entry:
         cache = self.cache
         value = cache.encode(obj)
         if len(value) > MAX_STORED:
@@ -374,7 +374,9 @@ class Registry:
         known = cache.by_key(key) if expect else None
         further = self.extra_writes(obj, known.obj if known is not None else None)
         try:
-            committed = await self.core.store.commit((Write(key, value, expect), *further))
+            committed = await self.core.store.commit(
+                (Write(key, value, expect), *further), call.commit_note(self.core.world)
+            )
         except BaseException:
             cache.refused(key, value)
             raise
@@ -414,14 +416,16 @@ class Registry:
         """Stores what deletion has made of an object. Raises ConflictError where another write came first."""
         if call.dry_run:
             return self._unstored(entry.key, obj)
-        return await self._commit(entry.key, obj, entry.revision)
+        return await self._commit(call, entry.key, obj, entry.revision)
 
     async def remove(self, entry: Entry, obj: Obj, call: Call) -> Entry:
         """Deletes what is stored at `entry`; answers `obj` as its last state."""
         if call.dry_run:
             return self._unstored(entry.key, obj)
         further = self.extra_writes(None, entry.obj)
-        committed = await self.core.store.commit((Write(entry.key, None, entry.revision), *further))
+        committed = await self.core.store.commit(
+            (Write(entry.key, None, entry.revision), *further), call.commit_note(self.core.world)
+        )
         return self.cache.entry(entry.key, self.cache.encode(obj), committed.revision)
 
     def admission_request(self, call: Call, operation: Operation, obj: Obj | None, old: Obj | None) -> AdmissionRequest:

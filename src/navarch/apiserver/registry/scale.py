@@ -138,6 +138,7 @@ class Scale(SubresourceHandler):
             namespace=call.namespace,
             name=call.name,
             manager=call.manager,
+            session=call.session,
             dry_run=call.dry_run,
             options=call.options,
             warnings=call.warnings,

@@ -115,9 +115,9 @@ class ServiceRegistry(Registry):
             *allocators.claims(gone, taken, service),
         )
 
-    async def _commit(self, key: str, obj: Obj, expect: int) -> Entry:
+    async def _commit(self, call: Call, key: str, obj: Obj, expect: int) -> Entry:
         try:
-            return await super()._commit(key, obj, expect)
+            return await super()._commit(call, key, obj, expect)
         except ConflictError as error:
             if error.key == key:
                 raise

@@ -64,8 +64,10 @@ class EncryptedStore:
 
     async def get(self, key: str, revision: int = 0) -> KV | None:
         kv = await self._inner.get(key, revision)
-        if kv is None:
-            return None
+        return None if kv is None else await self.unseal(kv)
+
+    async def unseal(self, kv: KV) -> KV:
+        """Opens a value of the store below. Raises DecryptionError."""
         await self._learn(kv)
         return self._opened(kv)
 

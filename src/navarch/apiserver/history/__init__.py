@@ -1,0 +1,1 @@
+"""Serves the log of changes to those who may read the objects."""

@@ -1,0 +1,134 @@
+"""Gathers what the decision of an undo needs, and makes a plan of it. The client carries the plan out with its own rights."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Sequence
+from contextlib import suppress
+
+from navarch.api.kind import Kind
+from navarch.apiserver.history.past import NAMESPACES, Past, Target
+from navarch.apiserver.storage.watchcache import ROOT, resource_prefix
+from navarch.history.diff import content
+from navarch.history.log import Change, Filter, NotKeptError
+from navarch.history.undo import Edit, follows, is_system, undo
+from navarch.machinery import trees
+from navarch.machinery.types import GroupResource, Obj
+
+DEFINITIONS = GroupResource("apiextensions.k8s.io", "customresourcedefinitions")
+CONTAINERS = (NAMESPACES, DEFINITIONS)
+"""Their objects hold others, which are deleted with them."""
+NEEDED_FIRST = (
+    "serviceaccounts",
+    "secrets",
+    "configmaps",
+    "priorityclasses",
+    "runtimeclasses",
+    "roles",
+    "clusterroles",
+)
+
+
+class Planner:
+    """Plans one undo. `named` is the key of an object that the user asked for, which counts even if it has a controller."""
+
+    def __init__(self, past: Past, *, named: str, force: bool) -> None:
+        self._past, self._named, self._force = past, named, force
+        self._kinds: dict[GroupResource, Kind] = {kind.group_resource: kind for kind in past.core.scheme.kinds}
+
+    async def latest(self, changes: Sequence[Change]) -> list[Change]:
+        """Picks the newest change that was to more than status, and not the mere end of a deletion."""
+        for change in changes:
+            before, after = await self._edit(change)
+            if before != after and not trees.get(before, "metadata", "deletionTimestamp"):
+                return [change]
+        return []
+
+    async def steps(self, changes: Sequence[Change]) -> list[Obj]:
+        """Returns a step for each object that is to change or has conflicts, in the order in which to write them."""
+        chosen = set(changes)
+        for change in changes:
+            if Target.of(change.key).resource in CONTAINERS:
+                with suppress(NotKeptError):  # its own step says so
+                    chosen.update(await self._deleted_with(change))
+        by_key: dict[str, list[Change]] = {}
+        for change in sorted(chosen, reverse=True):
+            by_key.setdefault(change.key, []).append(change)
+        steps: list[Obj] = []
+        for key, own in by_key.items():
+            try:
+                step = await self._step(key, own, chosen)
+            except NotKeptError as error:
+                step = {"before": None, "after": None, "conflicts": [str(error)]}
+            if step and (step["conflicts"] or step["before"] != step["after"]):
+                steps.append(Target.of(key).tree() | step)
+        return sorted(steps, key=_rank)
+
+    async def _step(self, key: str, changes: list[Change], chosen: set[Change]) -> Obj | None:
+        edits = [await self._edit(change) for change in changes]
+        edits = [edit for edit in edits if edit.before != edit.after and (key == self._named or not follows(edit))]
+        if not edits:
+            return None
+        stored = await self._past.object(key, self._past.span.last)
+        current, kind = self._content(key, stored), self._kinds.get(Target.of(key).resource)
+        api_version = trees.get(stored or edits[0].before, "apiVersion")
+        schema = next((v.schema for v in kind.versions if v.api_version == api_version), None) if kind else None
+        created = next((change for change in changes if change.action == "create"), None)
+        in_use = bool(stored and created and await self._in_use(created, chosen))
+        wanted, conflicts = await asyncio.to_thread(undo, edits, current, schema, in_use=in_use, force=self._force)
+        identity = {name: stored["metadata"][name] for name in ("uid", "resourceVersion")} if stored else {}
+        return {"before": current, "after": wanted, "conflicts": conflicts, "preconditions": identity}
+
+    async def _edit(self, change: Change) -> Edit:
+        key, revision = change.key, change.revision
+        before = None if change.action == "create" else await self._past.object(key, revision - 1)
+        after = None if change.action == "delete" else await self._past.object(key, revision)
+        return Edit(self._content(key, before), self._content(key, after))
+
+    def _content(self, key: str, obj: Obj | None) -> Obj | None:
+        kind = self._kinds.get(Target.of(key).resource)
+        return content(obj, status=kind is None or not kind.has_subresource("status")) if obj else None
+
+    async def _deleted_with(self, change: Change) -> list[Change]:
+        """Returns what the cluster did to the content of a namespace or definition because a change deleted that."""
+        if not (await self._edit(change)).deletes:
+            return []
+        ends = await self._past.logged(Filter(change.key, change.revision - 1), lambda each: each.action == "delete")
+        gone = ends[-1].revision if ends else 0
+        keys, namespace = _inside(Target.of(change.key))
+        found = await self._past.changes(Filter(keys, change.revision, gone), namespace)
+        return [each for each in found if is_system(each.user)]
+
+    async def _in_use(self, created: Change, chosen: set[Change]) -> bool:
+        """Whether changes that stay have left something in an object since its creation. Raises NotKeptError."""
+        past, target = self._past, Target.of(created.key)
+        if created.revision <= past.span.first:
+            raise past.span.too_old()
+
+        async def staying(keys: str) -> list[Change]:
+            later = Filter(keys, created.revision)
+            return await past.logged(later, lambda change: change not in chosen and not is_system(change.user))
+
+        if await self.latest(await staying(created.key)):
+            return True
+        if target.resource not in CONTAINERS:
+            return False
+        keys, namespace = _inside(target)
+        for key in {change.key for change in await staying(keys)}:
+            if namespace in ("", Target.of(key).namespace) and await past.object(key, past.span.last):
+                return True
+        return False
+
+
+def _inside(container: Target) -> tuple[str, str]:
+    """Returns the prefix and the namespace of what a namespace or a definition holds."""
+    if container.resource == NAMESPACES:
+        return ROOT, container.name
+    plural, _, group = container.name.partition(".")
+    return resource_prefix(GroupResource(group, plural)), ""
+
+
+def _rank(step: Obj) -> tuple[bool, int]:
+    """Sorts what others need before them, and deletions last and the other way round."""
+    rank = 0 if (step["group"], step["resource"]) in CONTAINERS else 1 if step["resource"] in NEEDED_FIRST else 2
+    return (True, -rank) if step["after"] is None else (False, rank)

@@ -1,0 +1,157 @@
+"""`navarch history`, `get`, `diff` and `undo`, after what kubectl did."""
+
+from __future__ import annotations
+
+import json
+from pathlib import Path
+
+import click
+import pytest
+from click.testing import CliRunner
+from tests.support.processes import Processes
+
+from navarch.cli.main import cli
+
+SHOP = """
+{apiVersion: v1, kind: ConfigMap, metadata: {name: settings}, data: {version: VERSION}}
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: web}
+spec:
+  selector: {matchLabels: {app: web}}
+  template: {metadata: {labels: {app: web}}, spec: {containers: [{name: web, image: "web:VERSION"}]}}
+---
+{apiVersion: v1, kind: Service, metadata: {name: VERSION}, spec: {selector: {app: web}, ports: [{port: 80}]}}
+"""
+RAFTS = """
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata: {name: rafts.history.example.com}
+spec:
+  group: history.example.com
+  scope: Namespaced
+  names: {plural: rafts, kind: Raft}
+  versions:
+  - {name: v1, served: true, storage: true, schema: {openAPIV3Schema: {type: object, properties: {logs: {type: integer}}}}}
+"""
+
+
+class Person:
+    """Somebody who types commands about one namespace."""
+
+    def __init__(self, server: Processes, namespace: str, kubeconfig: Path | None = None) -> None:
+        self._server, self._namespace, self._kubeconfig = server, namespace, str(kubeconfig or server.kubeconfig)
+
+    def kubectl(self, line: str, input: str | None = None) -> str:
+        return self._server.kubectl(*line.split(), "-n", self._namespace, "--kubeconfig", self._kubeconfig, input=input)
+
+    def navarch(self, line: str, status: int = 0, input: str = "") -> str:
+        words = [*line.split(), *(["-n", self._namespace] if self._namespace else [])]
+        done = CliRunner().invoke(cli, words, input, {"KUBECONFIG": self._kubeconfig}, catch_exceptions=False)
+        assert done.exit_code == status, done.output
+        return done.output
+
+    def newest(self, what: str, field: str) -> str:
+        return str(json.loads(self.navarch(f"history {what} -o json"))["items"][0][field])
+
+
+def test_one_apply_is_shown_and_undone(server: Processes, namespace: str) -> None:
+    me = Person(server, namespace)
+    me.kubectl("apply -f -", SHOP.replace("VERSION", "one"))
+    first = me.newest("", "revision")
+    me.kubectl("apply -f -", SHOP.replace("VERSION", "two"))
+    command = me.newest("deploy web", "session")[:8]
+    me.kubectl("set env deploy/web LATER=kept")
+
+    assert f"kubernetes-admin  kubectl-client-side-apply  {command}  update" in me.navarch("history deploy/web")
+    assert "-  version: one\n+  version: two\n" in me.navarch("history cm settings -p")
+    assert "image: web:one" in me.navarch(f"get deployment web --at {first}")
+    assert "did not exist" in me.navarch(f"get service two --at {first}", 1)
+    assert "complete only since" in me.navarch("get service two --at 2001-01-01", 1)
+    assert f"--- /dev/null\n+++ Service {namespace}/two" in me.navarch(f"diff {first}")
+
+    assert "+  version: one" in me.navarch(f"undo --command {command}", 1, input="n\n")
+    assert "Change 3 objects?" in me.navarch(f"undo --command {command}", input="y\n")
+    (container,) = server.get("deploy/web", "-n", namespace)["spec"]["template"]["spec"]["containers"]
+    assert (container["image"], container["env"]) == ("web:one", [{"name": "LATER", "value": "kept"}])
+    assert me.kubectl("get services -o name") == "service/one\n"
+    assert "created again" in me.navarch("undo --last --yes")
+    assert "version: two" in me.navarch("get cm settings --at now")
+
+
+def test_conflicts_are_named_and_stay(server: Processes, namespace: str) -> None:
+    me, alice = Person(server, namespace), Person(server, namespace, server.identity("alice", "system:masters"))
+    me.kubectl("create configmap a --from-literal=x=1 --from-literal=y=1")
+    created = me.newest("cm a", "revision")
+    alice.kubectl('patch cm a -p {"data":{"x":"2","y":"2"}}')
+    me.kubectl('patch cm a -p {"data":{"y":"3"}}')
+    assert ".data.y was changed again since" in me.navarch("undo --user alice -y", 1)
+    assert server.get("cm/a", "-n", namespace)["data"] == {"x": "1", "y": "3"}
+    assert "since it was created" in me.navarch(f"undo --revision {created} -y", 1)
+    assert "since it was created" in me.navarch(f"undo namespace {namespace} -y", 1)
+    me.navarch(f"undo --since {created} -y")
+    assert server.get("cm/a", "-n", namespace)["data"] == {"x": "1", "y": "1"}
+
+
+def test_what_was_deleted_comes_back_with_its_content(server: Processes, namespace: str) -> None:
+    me = Person(server, namespace)
+    me.kubectl("apply -f -", SHOP.replace("VERSION", "one") + "---" + RAFTS)
+    me.kubectl("create job once --image=once")
+    me.kubectl("wait --for=condition=Established crd/rafts.history.example.com")
+    me.kubectl("create -f -", "apiVersion: history.example.com/v1\nkind: Raft\nmetadata: {name: a}\nlogs: 7")
+    uid = me.kubectl("get deploy web -o jsonpath={.metadata.uid}")
+    me.kubectl("delete crd rafts.history.example.com")
+    assert "logs: 7" in me.navarch(f"get rafts.history.example.com a --at {me.newest('', 'revision')}")
+    Person(server, "").navarch("undo crd rafts.history.example.com -y")
+    me.kubectl(f"delete namespace {namespace}")
+
+    told = me.navarch(f"undo namespace {namespace} -y")
+    back = {line.split("/")[0] for line in told.splitlines() if line.endswith("created again")}
+    assert back == {"namespaces", "configmaps", "deployments", "services", "jobs", "rafts"}
+    assert me.kubectl("get deploy web -o jsonpath={.metadata.uid}") != uid
+    me.kubectl("delete crd rafts.history.example.com")
+
+
+def test_the_past_takes_the_rights_of_the_present(server: Processes, namespace: str) -> None:
+    me, viewer = Person(server, namespace), Person(server, namespace, server.identity("onlooker"))
+    me.kubectl("create configmap open")
+    before = me.newest("", "revision")
+    assert "No changes" in viewer.navarch("history")
+    me.kubectl("create rolebinding view --clusterrole=view --user=onlooker")
+    me.kubectl("create secret generic hidden --from-literal=word=one")
+    first = me.newest("", "revision")
+    me.kubectl('patch secret hidden -p {"stringData":{"word":"two"}}')
+    me.kubectl("label configmap open a=b")
+
+    for line in ("history -p", f"diff {before} -o json", f"undo --since {before} --dry-run"):
+        assert "hidden" in me.navarch(line)
+        seen = viewer.navarch(line)
+        assert "open" in seen
+        assert "hidden" not in seen
+    for line in ("history {}", "get {} --at now", f"diff {before} now {{}}", "undo {}", "history {} --purge"):
+        assert "is forbidden" in viewer.navarch(line.format("secret/hidden"), 1)
+    assert "cannot update" in viewer.navarch("undo cm open -y", 1)
+
+    assert "b25l" not in me.navarch("history secret hidden -p")
+    assert "word: b25l" in me.navarch(f"get secret hidden --at {first}")
+    me.navarch("history secret hidden --purge")
+    assert "purged" in me.navarch(f"get secret hidden --at {first}", 1)
+    assert "purged" in me.navarch("undo secret hidden -y", 1)
+
+
+def test_what_is_written_while_undo_asks_is_kept(
+    server: Processes, namespace: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    me = Person(server, namespace)
+
+    def hesitate(question: str, abort: bool) -> None:
+        me.kubectl("label configmap old new late=1")
+
+    me.kubectl("create configmap old")
+    since = me.newest("", "revision")
+    me.kubectl("label configmap old wrong=1")
+    me.kubectl("create configmap new")
+    monkeypatch.setattr(click, "confirm", hesitate)
+    assert f"configmaps/new -n {namespace} stays as it is" in me.navarch(f"undo --since {since}", 1)
+    assert server.get("cm/old", "-n", namespace)["metadata"]["labels"] == {"late": "1"}
