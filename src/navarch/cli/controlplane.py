@@ -12,7 +12,8 @@ from navarch.cli.common import cluster_options, existing
 
 @click.command("controlplane")
 @cluster_options
-def command(name: str, state_root: Path, run_root: Path) -> None:
+@click.option("--plane", default=1, help="Which of this machine's control planes it is.")
+def command(name: str, state_root: Path, run_root: Path, plane: int) -> None:
     """Run API server, controllers and scheduler of a cluster in one process (used by `up`)."""
     gc.disable()  # until `run_until_stopped`: what is imported is there to stay
     from navarch.api import releases
@@ -25,7 +26,7 @@ def command(name: str, state_root: Path, run_root: Path) -> None:
     releases.serve(config.kubernetes_version)
     data_format.prepare(config.layout.state)
     try:
-        process = ControlPlaneProcess(config)
+        process = ControlPlaneProcess(config, plane)
     except BadFile as error:
         raise click.ClickException(str(error)) from None
     run_until_stopped(process.run)

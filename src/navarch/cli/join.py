@@ -43,6 +43,13 @@ PRINTED = "`navarch token create` prints the whole line"
     help="Proves the cluster to this machine.",
 )
 @click.option(
+    "--certificate-key",
+    envvar="NAVARCH_CERTIFICATE_KEY",
+    show_envvar=True,
+    type=Pattern("KEY", r"[0-9a-f]{64}", PRINTED),
+    help="Opens the cluster's keys: this machine runs a control plane too.",
+)
+@click.option(
     "--node-name",
     type=NODE_NAME,
     default=hostname.node_name,
@@ -74,5 +81,7 @@ def command(name: str, state_root: Path, run_root: Path, server: str, retain: bo
     judge_machine(place, quiet)
     with explained(), locked(state_root, say):
         node = join(replace(place, resolv_conf=place.resolv_conf.absolute()), asked, Progress(say), retain)
-    say(f"This machine is node {node.name} of {node.server}.")
+    say(
+        f"This machine is node {node.name} of {asked.server}{', with a control plane' if asked.certificate_key else ''}."
+    )
     say(f"Try there: kubectl get nodes -o wide; here, {command_for('status', place.name)} says how it is.")

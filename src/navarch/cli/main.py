@@ -52,7 +52,7 @@ SECTIONS = {
     },
 }
 """Commands as help shows them: name -> line."""
-INTERNAL = ("agent", "controlplane", "supervise")
+INTERNAL = ("agent", "balancer", "controlplane", "supervise")
 """What `up` starts."""
 COMMANDS = (*(name for section in SECTIONS.values() for name in section), *INTERNAL)
 """The module is cli/<name with '-' as '_'>.py, and has a click command `command`."""

@@ -25,7 +25,7 @@ def command(name: str, state_root: Path, run_root: Path, output: str) -> None:
     """
     import orjson
 
-    from navarch.cluster import lifecycle, state
+    from navarch.cluster import lifecycle, plane_machines, state
     from navarch.cluster.adminapi import AdminApi
 
     try:
@@ -36,6 +36,8 @@ def command(name: str, state_root: Path, run_root: Path, output: str) -> None:
         parts = lifecycle.parts(nodes)
         try:
             parts |= lifecycle.served(AdminApi.of(config) if config else AdminApi.of_node(first))
+            if config and config.is_balanced:
+                parts |= plane_machines.status(config)
         except FileNotFoundError:  # an `up` was interrupted before it made certificates, or the node was removed
             removed = "not this machine's any more; `navarch down` clears what is left"
             parts["API server"] = "not there yet; `navarch up` goes on" if config else removed

@@ -27,20 +27,29 @@ def command() -> None:
     "--address", type=Host(), help="The name or address by which others know this machine. [default: its own]"
 )
 @click.option("--description", default="", help="A note for `navarch token list`.")
-def create(name: str, state_root: Path, run_root: Path, ttl: float, address: str | None, description: str) -> None:
+@click.option(
+    "--control-plane", is_flag=True, help="The machine runs a control plane too, and gets all of the cluster's keys."
+)
+def create(
+    name: str, state_root: Path, run_root: Path, ttl: float, address: str | None, description: str, control_plane: bool
+) -> None:
     """Print the line with which another machine joins. Whoever has it can add nodes, until it runs out.
 
     \b
     navarch token create
+    navarch token create --control-plane --ttl 1h
     ssh root@other "$(navarch token create --ttl 10m)"
 
     An API server that listens on the loopback address only is first opened to this machine's network, without a restart.
     """
-    from navarch.cluster import discovery, pki
+    from navarch.cluster import discovery, invitation, pki
+    from navarch.cluster.progress import Progress
 
     needs_root("`navarch token create`")
     with explained(), locked(state_root, lambda line: click.echo(line, err=True)):
         config = existing(name, state_root, run_root)
+        if control_plane:
+            config = invitation.open_to_peers(config, Progress(lambda line: click.echo(line, err=True)))
         server = tokens.open_server(config, address or "")
         if config.bind_address == LOOPBACK:
             closing = f"{command_for('up', config.name)} --bind-address {LOOPBACK}"
@@ -48,9 +57,10 @@ def create(name: str, state_root: Path, run_root: Path, ttl: float, address: str
                 f"The API server is now open to this machine's network, at {server} (`{closing}` closes it).", err=True
             )
         token = tokens.create(AdminApi.of(config), time.time() + ttl if ttl else None, description)
+        more = f" --certificate-key {invitation.upload(config, token)}" if control_plane else ""
     click.echo("Run this as root on the other machine:", err=True)
     ca_cert_hash = discovery.ca_cert_hash(pki.paths(config).ca_cert.read_bytes())
-    click.echo(f"navarch join {shlex.quote(server)} --token {token} --ca-cert-hash {ca_cert_hash}")
+    click.echo(f"navarch join {shlex.quote(server)} --token {token} --ca-cert-hash {ca_cert_hash}{more}")
 
 
 @command.command("list")

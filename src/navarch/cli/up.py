@@ -24,11 +24,17 @@ from navarch.cli.common import (
 from navarch.cli.parameters import BindAddress, ClusterStore, LoadBalancerPool, Ranges
 from navarch.cluster import state
 from navarch.cluster.options import FAMILIES, Options
+from navarch.node.layout import MAX_PLANES
 
 
 @click.command("up")
 @named_cluster_options
 @click.option("--nodes", type=click.IntRange(1, 100), help="How many nodes this machine has. [default: 1]")
+@click.option(
+    "--control-planes",
+    type=click.IntRange(1, MAX_PLANES),
+    help="How many control planes this machine has, on etcd. Of 3, any one may fail. [default: 1]",
+)
 @click.option(
     "--store",
     type=ClusterStore(),
@@ -82,6 +88,7 @@ def command(
     \b
     navarch up                       the cluster `navarch`
     navarch up --nodes 3             with three nodes; a running cluster gets the missing ones
+    navarch up --control-planes 3    three API servers and members of etcd, at one address
     navarch up --name two            another beside it: own ports, ranges and context
     navarch up --api-port 7000       a running cluster moves there
 

@@ -51,7 +51,7 @@ class AdminApi:
     def of_node(node: NodeConfig) -> AdminApi:
         """Makes a client with a node's identity, which is all that a machine has that joined. Raises OSError."""
         files = IdentityFiles(node.layout)
-        return AdminApi(pki.kubeconfig_with(files.ca.read_bytes(), (files.client.read_bytes(), b""), node.server))
+        return AdminApi(pki.kubeconfig_with(files.ca.read_bytes(), (files.client.read_bytes(), b""), node.api_url))
 
     def get(self, path: str) -> Any:
         return self.request("GET", path, timeout=5)

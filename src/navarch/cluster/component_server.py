@@ -35,7 +35,7 @@ TEXT = "text/plain; charset=utf-8"
 class Serving:
     """The address of a component's server, and its certificate."""
 
-    host: str
+    host: str | list[str]
     port: int
     tls: TlsConfig
 

@@ -10,9 +10,10 @@ from typing import TYPE_CHECKING
 from navarch.api import releases
 from navarch.cluster.data_format import DATABASE
 from navarch.history.config import DEFAULT_MEGABYTES, DEFAULT_SECONDS
+from navarch.host.ports import ANY
 from navarch.machinery.go_text import host_port
 from navarch.node.config import NodeConfig
-from navarch.node.layout import MachineLayout
+from navarch.node.layout import MachineLayout, PlanePorts
 from navarch.node.spec import ClusterSpec
 from navarch.store.etcd.address import EtcdAddress
 
@@ -56,6 +57,8 @@ class ClusterConfig:
     """How many this machine has."""
     peer_address: str = ""
     """Where control planes on other machines reach this one; empty until one is invited."""
+    first_node: str = ""
+    """On a machine that has joined, the node that the cluster began with. Load balancers without a pool have its address."""
 
     node_name: str = "node"
     node_ips: tuple[str, ...] = ()
@@ -101,6 +104,29 @@ class ClusterConfig:
         """The numbers of the control planes on this machine."""
         return range(1, self.control_planes + 1)
 
+    @property
+    def is_balanced(self) -> bool:
+        return bool(self.spec.balancer_port)
+
+    def ports_of(self, number: int) -> PlanePorts:
+        """Returns where a control plane listens. One that is alone has the ports that the balancer would have."""
+        layout = self.layout
+        if self.is_balanced:
+            return layout.plane(number)
+        return layout.plane(number)._replace(
+            api=self.api_port,
+            xds=layout.xds_port,
+            controller_manager=layout.controller_manager_port,
+            scheduler=layout.scheduler_port,
+        )
+
+    def plane_name(self, number: int) -> str:
+        return f"{self.node_name}_{number}"
+
+    def plane_socket(self, number: int) -> Path:
+        """Returns where a control plane listens for this machine's balancer."""
+        return self.layout.run / f"api-{number}.sock"
+
     def plane_folder(self, number: int) -> Path:
         """Returns the folder of what a control plane keeps for itself."""
         return self.layout.state / "planes" / str(number) if number > 1 else self.layout.state
@@ -114,8 +140,12 @@ class ClusterConfig:
 
     @property
     def api_address(self) -> str:
-        """The address at which pods and local nodes reach the API server: the last of the pod range, which only this machine has."""
-        return str(ipaddress.ip_network(self.spec.pod_cidrs[0])[-2])
+        return self.spec.api_address
+
+    def outer_address(self) -> str:
+        """Finds the address at which other machines reach this one."""
+        chosen = "" if self.bind_address in (ANY, LOOPBACK) else self.bind_address
+        return self.peer_address or chosen or self.nodes[0].addresses()[0]
 
     @property
     def nodes(self) -> list[NodeConfig]:

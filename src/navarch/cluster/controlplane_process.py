@@ -18,18 +18,20 @@ from navarch.api import features
 from navarch.apiserver.config import ApiServerConfig
 from navarch.apiserver.outbound.reverse_proxy import KubeletAccess
 from navarch.apiserver.server import ApiServer
-from navarch.cluster import hardening, listen_address, pki, state
+from navarch.cluster import hardening, listen_address, pki, state, twin
 from navarch.cluster.addons import classes, objects
 from navarch.cluster.apiserver_files import AccessFiles, with_front_proxy
 from navarch.cluster.component_server import Serving
-from navarch.cluster.config import LOOPBACK, NODE_PORT_RANGE, ClusterConfig
+from navarch.cluster.config import NODE_PORT_RANGE, ClusterConfig
 from navarch.cluster.controlplane import ApiProcess, ControlPlane, ServingConfig, done_before
 from navarch.cluster.leadership import lead
 from navarch.cluster.own_store import open_own
 from navarch.history import config as history
+from navarch.host.files import exclusively
 from navarch.http.tls import TlsConfig
 from navarch.machinery.clock import RealWorld
 from navarch.node import renumbering
+from navarch.node.layout import XDS_PORT
 
 if TYPE_CHECKING:
     from navarch.controllers.registry import Entry
@@ -38,7 +40,7 @@ log = logging.getLogger(__name__)
 REFRESH_SECONDS = 3600.0
 
 
-def server_config(config: ClusterConfig, paths: pki.Paths) -> ApiServerConfig:
+def server_config(config: ClusterConfig, paths: pki.Paths, number: int = 1) -> ApiServerConfig:
     """Raises BadFile."""
     server = ApiServerConfig(
         flags={
@@ -56,32 +58,35 @@ def server_config(config: ClusterConfig, paths: pki.Paths) -> ApiServerConfig:
         advertise_port=config.api_port,
         client_ca_pem=paths.ca_cert.read_bytes(),
         kubelets=KubeletAccess(certificate=paths.kubelet_client.cert, key=paths.kubelet_client.key, ca=paths.ca_cert),
-        history=history.in_folder(config.layout.state, config.history_seconds, config.history_megabytes),
+        history=history.in_folder(config.plane_folder(number), config.history_seconds, config.history_megabytes),
         token_key_pem=paths.sa_key.read_bytes(),
     )
-    files = AccessFiles.at(config.layout.state, config.layout.logs)
+    files = AccessFiles.at(config.layout.state, config.plane_folder(number) / "logs")
     server = with_front_proxy(files.applied(server), paths)
     return hardening.hardened(server, files) if config.spec.hardened else server
 
 
 class ControlPlaneProcess:
-    def __init__(self, config: ClusterConfig) -> None:
+    def __init__(self, config: ClusterConfig, number: int = 1) -> None:
         """Raises BadFile."""
         self._config, self._world = config, RealWorld()
+        self._number, self._ports = number, config.ports_of(number)
         self._paths = pki.ensure(config)
         self._names = pki.names_in(self._paths.apiserver.cert)
-        self._server_config = server_config(config, self._paths)
+        with exclusively(config.pki):  # the first to come makes the key of Secrets
+            self._server_config = server_config(config, self._paths, number)
         self._hangup = asyncio.Event()
 
     async def run(self, stop_event: asyncio.Event) -> None:
         """Serves until the event is set."""
         config, pair = self._config, self._paths.apiserver
         asyncio.get_running_loop().add_signal_handler(signal.SIGHUP, self._hangup.set)
-        listen_address.hold_address(config)
+        listen_address.hold_address(config.spec)
         serving = ServingConfig(
-            host=listen_address.addresses(config), port=config.api_port, certificate=pair.cert, key=pair.key
+            host=listen_address.addresses(config), port=self._ports.api, certificate=pair.cert, key=pair.key
         )
-        store = await open_own(config.store_address, self._paths.ca_cert.read_bytes(), self._world)
+        address = config.own_etcd(self._number) if config.has_own_etcd else config.store_address
+        store = await open_own(address, self._paths.ca_cert.read_bytes(), self._world)
         api = await ApiProcess.start(serving, self._server_config, store, self._world, self._publish)
         log.info("API server ready at port %d", api.port)
         plane = ControlPlane(api.server)
@@ -94,22 +99,27 @@ class ControlPlaneProcess:
     async def _publish(self, server: ApiServer) -> None:
         await objects.publish(server.system, self._config.spec)
         await classes.give_ingress_class(server.system)
+        if self._config.is_balanced:
+            await twin.publish(server, self._config)
 
     async def _serve(self, api: ApiProcess, plane: ControlPlane) -> None:
-        spec, layout, paths = self._config.spec, self._config.layout, self._paths
-        root_ca, tls = paths.ca_cert.read_text(), TlsConfig(certificate=paths.apiserver.cert, key=paths.apiserver.key)
-        host = LOOPBACK if spec.hardened else listen_address.EVERYWHERE[spec.families[0]]
-        manager, scheduler = (
-            Serving(host, layout.controller_manager_port, tls),
-            Serving(host, layout.scheduler_port, tls),
-        )
-        await plane.serve(manager, scheduler, root_ca.encode())
+        config, number = self._config, self._number
         async with asyncio.TaskGroup() as tasks:
             tasks.create_task(self._keep_fresh(api))
-            await lead(api.server, api.store, lambda: self._lead(api, plane))
+            if config.is_balanced:
+                tasks.create_task(twin.run(api, config, number))
+            await lead(api.server, api.store, lambda: self._lead(api, plane), identity=config.plane_name(number))
+
+    async def _serve_components(self, plane: ControlPlane) -> None:
+        paths, ports = self._paths, self._ports
+        tls = TlsConfig(certificate=paths.apiserver.cert, key=paths.apiserver.key)
+        hosts = listen_address.of_components(self._config.spec)
+        manager, scheduler = Serving(hosts, ports.controller_manager, tls), Serving(hosts, ports.scheduler, tls)
+        await plane.serve(manager, scheduler, paths.ca_cert.read_bytes())
 
     async def _lead(self, api: ApiProcess, plane: ControlPlane) -> None:
         spec, paths = self._config.spec, self._paths
+        await self._serve_components(plane)
         await plane.start(spec, paths.ca_cert.read_text(), signing=paths.authority(), more=self._own_controllers())
         await self._start_cloud(plane)
         gc.collect()
@@ -173,6 +183,8 @@ class ControlPlaneProcess:
             proxy_address=listen_address.EVERYWHERE[max(config.spec.families)],
             authorities=Authority,
         )
+        if config.is_balanced:
+            settings = replace(settings, xds_port=XDS_PORT, xds_listen=(settings.proxy_address, self._ports.xds))
         client = plane.client_for(objects.INGRESS_USER)
         try:
             await Manager(settings, client, running.informers, running.loops, self._world).run()

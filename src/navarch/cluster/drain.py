@@ -9,7 +9,7 @@ from dataclasses import replace
 
 from navarch.api import objects
 from navarch.api.well_known import MIRROR, VOLUME_NODE
-from navarch.cluster import lifecycle, processes, state
+from navarch.cluster import lifecycle, plane_machines, processes, state
 from navarch.cluster.adminapi import AdminApi, hindrance_of, message_of
 from navarch.cluster.config import ClusterConfig
 from navarch.cluster.errors import ClusterError
@@ -73,6 +73,8 @@ def _evict(api: AdminApi, pod: Obj) -> str:
 def remove(config: ClusterConfig, name: str, force: bool, seconds: float, progress: Progress) -> None:
     """Drains a node that is ready, and deletes it. A local node is taken off the machine; another machine is told to give up its
     identity. Raises ClusterError and OSError."""
+    if name == config.node_name and config.peer_address:
+        raise ClusterError(f"{name} is this machine; run this on that of another control plane")
     if name == config.node_name:
         raise ClusterError(f"{name} runs the control plane; `navarch down` takes the whole cluster away")
     api, path = AdminApi.of(config), f"/api/v1/nodes/{name}"
@@ -95,6 +97,8 @@ def remove(config: ClusterConfig, name: str, force: bool, seconds: float, progre
             state.save(replace(config, local_nodes=tuple(n for n in config.local_nodes if n != local.layout.number)))
         elif ready:
             _dismiss(api, path)
+        if config.peer_address and not local:
+            plane_machines.remove(config, name)
         if known:
             api.request("DELETE", path)
 

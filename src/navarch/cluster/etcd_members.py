@@ -24,6 +24,8 @@ from navarch.store.etcd.address import EtcdAddress
 from navarch.store.interface import UnavailableError
 
 PATIENCE_SECONDS, CALL_SECONDS, RETRY_SECONDS = 120.0, 10.0, 0.1
+DONE = {"MemberRemove": "member not found", "MemberPromote": "can only promote a learner member"}
+"""What etcd says where an attempt has worked whose answer was lost."""
 SETTINGS = {
     "max-request-bytes": 8 << 20,
     "max-txn-ops": 4096,
@@ -40,7 +42,7 @@ def configure(config: ClusterConfig, number: int, members: Sequence[Obj] = ()) -
     """Writes a member's configuration. `members` are those that it joins; they count only until it has data."""
     ports, own, peer = config.layout.plane(number), config.own_etcd(number), _peer_url(config, number)
     hosts = [LOOPBACK, *filter(None, [config.peer_address])]
-    name = f"{config.node_name}_{number}"
+    name = config.plane_name(number)
     others = [f"{each['id']}={each['peer_urls'][0]}" for each in members if peer not in each["peer_urls"]]
     tls = {"trusted-ca-file": own.ca, "cert-file": own.cert, "key-file": own.key, "client-cert-auth": True}
     settings = SETTINGS | {
@@ -85,6 +87,8 @@ def complete(config: ClusterConfig, through: Sequence[str] = ()) -> None:
         if number not in running:
             if member:
                 _call(config, etcd, "MemberRemove", {"id": member["id"]})
+            if through:
+                _remove_learners(config, etcd)
             added = _call(config, etcd, "MemberAdd", {"peer_urls": [_peer_url(config, number)], "is_learner": True})
             configure(config, number, added["members"])
             processes.wake_supervisor(config.layout)
@@ -109,15 +113,23 @@ def addresses(config: ClusterConfig) -> tuple[str, ...]:
     return tuple(host_port(config.peer_address, config.layout.plane(number).etcd) for number in config.planes)
 
 
-def remove(config: ClusterConfig, node_name: str, through: Sequence[str] = ()) -> None:
-    """Takes a machine's members out, unless they are the last. `through` is as for `complete`. Raises ClusterError."""
-    etcd = replace(config.own_etcd(), members=tuple(through)) if through else config.own_etcd()
+def remove(config: ClusterConfig, node_name: str) -> None:
+    """Takes a machine's members out, unless they are the last. Raises ClusterError."""
+    etcd = config.own_etcd()
     members = _call(config, etcd, "MemberList", {}, CALL_SECONDS)["members"]
-    # One without a name has never started, and would be in the way of the next learner.
-    leaving = [each for each in members if each.get("name", "").partition("_")[0] in (node_name, "")]
+    leaving = [each for each in members if each.get("name", "").partition("_")[0] == node_name]
     staying = [at.removeprefix("https://") for m in members if m not in leaving for at in m.get("client_urls", ())]
     for member in leaving if staying else ():
         _call(config, replace(etcd, members=tuple(staying)), "MemberRemove", {"id": member["id"]}, 2 * CALL_SECONDS)
+
+
+def _remove_learners(config: ClusterConfig, etcd: EtcdAddress) -> None:
+    """etcd has room for one learner, and a join that failed may have left one. One that is under way gets time to end."""
+    deadline = time.monotonic() + 2 * CALL_SECONDS
+    while learners := [each for each in _call(config, etcd, "MemberList", {})["members"] if each.get("is_learner")]:
+        if time.monotonic() > deadline:
+            _call(config, etcd, "MemberRemove", {"id": learners[0]["id"]})
+        time.sleep(RETRY_SECONDS)
 
 
 def _find(config: ClusterConfig, number: int, etcd: EtcdAddress) -> Obj | None:
@@ -138,6 +150,8 @@ def _call(
                 try:
                     return await client.call(method, request, CALL_SECONDS)
                 except UnavailableError as error:
+                    if method in DONE and str(error).endswith(DONE[method]):
+                        return {}
                     if time.monotonic() > deadline:
                         tail = processes.log_tail(config.layout, processes.ETCD, 3)
                         raise ClusterError(

@@ -15,15 +15,30 @@ from dataclasses import dataclass, replace
 from typing import Any, TypeVar
 
 from navarch.client.http import HttpClient
-from navarch.client.resources import CONFIG_MAPS, NODES
-from navarch.cluster import data_format, discovery, lifecycle, processes, ranges, state
+from navarch.client.resources import CONFIG_MAPS, NODES, SECRETS
+from navarch.cluster import (
+    data_format,
+    discovery,
+    etcd_members,
+    invitation,
+    lifecycle,
+    pki,
+    processes,
+    ranges,
+    state,
+    store_choice,
+)
 from navarch.cluster.adminapi import AdminApi
+from navarch.cluster.certificates import Authority
 from navarch.cluster.errors import ClusterError
 from navarch.cluster.progress import Progress
-from navarch.host import hostname
+from navarch.host import hostname, ports
+from navarch.host.files import write_atomically
+from navarch.host.platform import program
 from navarch.kubelet.certificate_manager import CertificateManager
 from navarch.machinery.clock import RealWorld
 from navarch.machinery.errors import StatusError
+from navarch.machinery.types import Obj
 from navarch.node.config import NodeConfig
 from navarch.node.identity import IdentityFiles
 from navarch.node.layout import MachineLayout
@@ -41,6 +56,8 @@ class JoinConfiguration:
     ca_cert_hash: str
     node_name: str
     node_ips: tuple[str, ...] = ()
+    certificate_key: str | None = None
+    """Given for a machine that is to run a control plane."""
 
 
 def join(place: MachineLayout, asked: JoinConfiguration, progress: Progress, retain: bool = False) -> NodeConfig:
@@ -64,6 +81,9 @@ def join(place: MachineLayout, asked: JoinConfiguration, progress: Progress, ret
             node_ips=asked.node_ips,
         )
         _judge_network(node)
+    if asked.certificate_key:
+        invited = invitation.unseal(_run(_read_invitation(asked, ca)), asked.certificate_key)
+        return _join_control_plane(node, invited, progress, retain)
     with lifecycle.removed_on_failure(place, retain):
         with progress.step("certificates", "the cluster to approve them (kubectl get csr)"):
             lifecycle.configure(node)
@@ -71,6 +91,38 @@ def join(place: MachineLayout, asked: JoinConfiguration, progress: Progress, ret
             _run(_bootstrap(node, asked, ca))
         start(node, progress)
     return node
+
+
+def _join_control_plane(
+    node: NodeConfig, invited: invitation.Invitation, progress: Progress, retain: bool
+) -> NodeConfig:
+    """With the cluster's keys this machine is like the first, and comes up as that does."""
+    first, addresses = invited.config, node.addresses()
+    config = replace(
+        first,
+        layout=node.layout,
+        node_name=node.name,
+        node_ips=addresses,
+        local_nodes=(),
+        bind_address=ports.ANY,
+        control_planes=1,
+        peer_address=addresses[0],
+        first_node=first.first_node or first.node_name,
+    )
+    if config.has_own_etcd:
+        program("etcd")
+    else:
+        store_choice.is_empty(config.store_address)  # fails where it does not answer
+    authority = Authority(invited.files["pki/ca.crt"], invited.files["pki/ca.key"])
+    identity = authority.client("kubernetes-admin", pki.ADMINISTRATORS)
+    if node.name in AdminApi(pki.kubeconfig_with(authority.pem, identity, node.server)).nodes():
+        raise ClusterError(f"--node-name: the cluster has a node {node.name}; choose another, or remove that there")
+    with lifecycle.removed_on_failure(node.layout, retain):
+        state.save(config)
+        for name in invited.files.keys() & invitation.SHARED:
+            write_atomically(node.layout.state / name, invited.files[name])
+        lifecycle.up(config, progress, etcd_members.addresses(first))
+    return config.nodes[0]
 
 
 def start(node: NodeConfig, progress: Progress) -> None:
@@ -91,6 +143,7 @@ def _joined_before(place: MachineLayout, asked: JoinConfiguration) -> NodeConfig
     found, ca = state.joined(place), IdentityFiles(place).ca
     if (
         found
+        and not asked.certificate_key
         and ca.exists()
         and (found.name, discovery.ca_cert_hash(ca.read_bytes())) == (asked.node_name, asked.ca_cert_hash)
     ):
@@ -154,6 +207,11 @@ async def _client(server: str, ca: bytes, token: str = "") -> AsyncGenerator[Htt
 async def _read_spec(asked: JoinConfiguration, ca: bytes) -> ClusterSpec:
     async with _client(asked.server, ca, asked.token) as client:
         return published_spec(await client.get(CONFIG_MAPS, CONFIG_MAP.name, CONFIG_MAP.namespace))
+
+
+async def _read_invitation(asked: JoinConfiguration, ca: bytes) -> Obj:
+    async with _client(asked.server, ca, asked.token) as client:
+        return await client.get(SECRETS, invitation.secret_name(asked.token), CONFIG_MAP.namespace)
 
 
 async def _bootstrap(node: NodeConfig, asked: JoinConfiguration, ca: bytes) -> None:

@@ -15,6 +15,8 @@ from navarch.cluster import (
     local_nodes,
     options,
     pki,
+    plane_machines,
+    planes,
     processes,
     state,
     store_choice,
@@ -56,17 +58,22 @@ def ensure(place: MachineLayout, asked: options.Options, progress: Progress, ret
             state.save(config)
             up(config, progress)
         return config
-    wanted = options.changed(config, asked)
+    return change(config, options.changed(config, asked), progress)
+
+
+def change(config: ClusterConfig, wanted: ClusterConfig, progress: Progress) -> ClusterConfig:
+    """Brings a cluster up with another configuration, and returns that. Raises ClusterError."""
     _judge_encryption(wanted.nodes[0])
     _judge_move(config, wanted, progress)
     if wanted.store != config.store:
         store_choice.judge_change(config, wanted)
     state.save(wanted)
-    if changes := options.differences(config, wanted):
+    if (changes := options.differences(config, wanted)) or wanted.is_balanced != config.is_balanced:
         with progress.step("changed options") as step:
             for field, value in changes.items():
                 step.notes.append(f"{field.replace('_', '-')} {','.join(value) if isinstance(value, tuple) else value}")
-            processes.restart(config.layout, processes.CONTROL_PLANE)
+            for part in (processes.BALANCER, *processes.PLANES[: config.control_planes]):
+                processes.restart(config.layout, part)
     up(wanted, progress)
     return wanted
 
@@ -109,10 +116,13 @@ def removed_on_failure(place: MachineLayout, retain: bool) -> Generator[None]:
         raise
 
 
-def up(config: ClusterConfig, progress: Progress) -> None:
-    """Brings the cluster up, or what is missing of it; changes nothing of one that runs."""
+def up(config: ClusterConfig, progress: Progress, through: Sequence[str] = ()) -> None:
+    """Brings the cluster up, or what is missing of it; changes nothing of one that runs.
+
+    `through` are the members of etcd by which a machine joins."""
     layout, nodes = config.layout, config.nodes
-    _judge_ports(layout, processes.CONTROL_PLANE, {"API server": config.api_port}, config.bind_address)
+    front = processes.BALANCER if config.is_balanced else processes.CONTROL_PLANE
+    _judge_ports(layout, front, {"API server": config.api_port}, config.bind_address)
     for number, member in zip(config.planes, processes.MEMBERS if config.has_own_etcd else (), strict=False):
         own = layout.plane(number)
         _judge_ports(layout, member, {"etcd": own.etcd, "etcd's peers": own.etcd_peer}, LOOPBACK)
@@ -122,18 +132,15 @@ def up(config: ClusterConfig, progress: Progress) -> None:
         for node in nodes:
             configure(node)
         etcd_members.resume(config)
-    with progress.step("control plane ready") as step:
-        for node in nodes:
-            if node.behind:
-                local_nodes.connect(config, node.layout.number)
-            processes.start_supervisor(node.layout)
-        if config.has_own_etcd:
-            step.waits_for = "the members of etcd"
-            etcd_members.complete(config)
-        api = AdminApi.of(config)
-        wait_until_ready(
-            lambda: "" if api.ready() else "the API server to answer", layout, step, processes.CONTROL_PLANE
-        )
+    for node in nodes:
+        if node.behind:
+            local_nodes.connect(config, node.layout.number)
+        processes.start_supervisor(node.layout)
+    if config.has_own_etcd:
+        with progress.step("etcd ready", "the members of etcd"):
+            etcd_members.complete(config, through)
+    wait_for_planes(config, progress)
+    api = AdminApi.of(config)
     wait_for_nodes(nodes, api, progress)
     with contextlib.suppress(OSError):  # it only fills the column ROLES
         api.request("PATCH", f"/api/v1/nodes/{config.node_name}", {"metadata": {"labels": {CONTROL_PLANE_ROLE: ""}}})
@@ -166,6 +173,8 @@ def configure(node: NodeConfig) -> None:
         if node_config.load(node.layout) == node:
             return
     node_config.save(node)
+    if state.joined(node.layout):  # its balancer knows the address that it joined at
+        processes.restart(node.layout, processes.BALANCER)
     processes.restart(node.layout, processes.NODE)
 
 
@@ -188,10 +197,23 @@ def resume(node: NodeConfig, config: ClusterConfig | None) -> None:
     configure(node)
 
 
+def wait_for_planes(config: ClusterConfig, progress: Progress) -> None:
+    servers = {processes.CONTROL_PLANE: AdminApi.of(config)}
+    if config.is_balanced:
+        each = (plane_machines.api_of(config, plane) for plane in planes.here(config))
+        servers = dict(zip(processes.PLANES, each, strict=False)) | {processes.BALANCER: AdminApi.of(config)}
+    count = config.control_planes
+    with progress.step("control plane ready" if count == 1 else f"{count} control planes ready") as step:
+        for part, api in servers.items():
+            wait_until_ready(
+                lambda api=api: "" if api.ready() else "the API server to answer", config.layout, step, part
+            )
+
+
 def wait_for_nodes(nodes: Sequence[NodeConfig], api: AdminApi, progress: Progress) -> None:
     with progress.step("node ready" if len(nodes) == 1 else f"{len(nodes)} nodes ready") as step:
         for node in nodes:
-            parts = processes.CONTAINERD, processes.NODE
+            parts = processes.CONTAINERD, processes.BALANCER, processes.NODE
             wait_until_ready(lambda node=node: _node_hindrance(api, node), node.layout, step, *parts)
 
 
@@ -215,12 +237,14 @@ def down(place: MachineLayout, progress: Progress, keep_data: bool = False) -> b
     nodes = config.nodes if config else state.nodes(place)
     if not nodes:
         return False
+    if config and config.peer_address and not keep_data:
+        plane_machines.leave(config, progress)
     with progress.step("processes and containers ended", "containers to end"), ThreadPoolExecutor() as threads:
         list(threads.map(processes.stop_all, (node.layout for node in nodes[1:])))
         processes.stop_all(nodes[0].layout)
     with progress.step("network, cgroups and files removed", "images and volumes to be deleted"):
+        listen_address.release_address(nodes[0].spec)
         if config:
-            listen_address.release_address(config)
             if data_format.check(place.state) == 1:
                 teardown.remove_routes_of_format_1(nodes[0])
             if not keep_data:

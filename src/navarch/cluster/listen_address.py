@@ -2,7 +2,7 @@
 
 Pods reach it through the Service `kubernetes`, whose endpoint cannot be a loopback address. So the machine has one more
 address, the last of the pod range, on its loopback device. It stays the endpoint when the server is opened to others or
-the machine gets another address, since network policies name it.
+the machine gets another address, since network policies name it. With several control planes every machine has it.
 """
 
 from __future__ import annotations
@@ -13,6 +13,7 @@ from contextlib import suppress
 from navarch.cluster.config import LOOPBACK, ClusterConfig
 from navarch.host.ports import ANY
 from navarch.kernel import iproute
+from navarch.node.spec import ClusterSpec
 
 EVERYWHERE = {4: ANY, 6: "::"}
 
@@ -24,16 +25,21 @@ def addresses(config: ClusterConfig) -> list[str]:
     return list(dict.fromkeys([LOOPBACK, config.bind_address, config.api_address]))
 
 
-def hold_address(config: ClusterConfig) -> None:
+def of_components(spec: ClusterSpec) -> list[str]:
+    """Returns where controllers and scheduler serve their metrics."""
+    return [LOOPBACK] if spec.hardened else [EVERYWHERE[family] for family in sorted({4, spec.families[0]})]
+
+
+def hold_address(spec: ClusterSpec) -> None:
     """Gives the machine the address for pods. It is never the source of the machine's own connections."""
-    unused = ("scope", "host") if config.spec.families[0] == 4 else ("nodad", "preferred_lft", "0")
-    iproute.run("address", "replace", _alone(config), "dev", "lo", *unused)
+    unused = ("scope", "host") if spec.families[0] == 4 else ("nodad", "preferred_lft", "0")
+    iproute.run("address", "replace", _alone(spec), "dev", "lo", *unused)
 
 
-def release_address(config: ClusterConfig) -> None:
+def release_address(spec: ClusterSpec) -> None:
     with suppress(iproute.IpError):
-        iproute.run("address", "delete", _alone(config), "dev", "lo")
+        iproute.run("address", "delete", _alone(spec), "dev", "lo")
 
 
-def _alone(config: ClusterConfig) -> str:
-    return str(ipaddress.ip_network(config.api_address))
+def _alone(spec: ClusterSpec) -> str:
+    return str(ipaddress.ip_network(spec.api_address))

@@ -19,7 +19,7 @@ def provider(config: ClusterConfig, informers: InformerFactory, world: World) ->
     spec = config.spec
     if spec.load_balancer_pool:
         return NoCloud(spec.announced, informers)
-    machine = Machine(config.node_name, _ReservedPorts(config, world))
+    machine = Machine(config.first_node or config.node_name, _ReservedPorts(config, world))
     return NoCloud(Pool.parse(spec.load_balancer_cidrs), informers, machine)
 
 
@@ -33,6 +33,7 @@ class _ReservedPorts:
             config.nodes[0].network().tunnel_port,
             *layout.node_ports.values(),
             *layout.control_ports.values(),
+            *layout.plane_ports,
             *range(first, last + 1),
         }
         self._all, self._read_at, self._world = self._own, -math.inf, world

@@ -10,7 +10,7 @@ from typing import Any
 
 from navarch.cloud.nocloud.pool import Pool
 from navarch.cluster import ranges, state
-from navarch.cluster.config import ClusterConfig
+from navarch.cluster.config import EMBEDDED, OWN_ETCD, ClusterConfig
 from navarch.cluster.errors import ClusterError
 from navarch.host import hostname, ports
 from navarch.host.platform import program
@@ -35,6 +35,7 @@ class Options:
     store: str | None = None
     history_seconds: float | None = None
     history_megabytes: int | None = None
+    control_planes: int | None = None
     node_ips: tuple[str, ...] | None = None
     pod_cidrs: tuple[str, ...] | None = None
     service_cidrs: tuple[str, ...] | None = None
@@ -60,9 +61,15 @@ def created(place: MachineLayout, options: Options = Options()) -> ClusterConfig
     config = replace(config, spec=spec, link_cidrs=chosen.link)
     _judge_pool(config)
     if options.api_port is None:
-        return replace(config, api_port=_free_port(FIRST_API_PORT + layout.index, config.bind_address))
+        return balanced(replace(config, api_port=_free_port(FIRST_API_PORT + layout.index, config.bind_address)))
     _judge_port(config)
-    return config
+    return balanced(config)
+
+
+def balanced(config: ClusterConfig) -> ClusterConfig:
+    """Returns the configuration with balancers, where it has several control planes."""
+    several = config.control_planes > 1 or config.peer_address
+    return replace(config, spec=replace(config.spec, balancer_port=config.api_port if several else 0))
 
 
 def changed(config: ClusterConfig, options: Options) -> ClusterConfig:
@@ -86,7 +93,21 @@ def changed(config: ClusterConfig, options: Options) -> ClusterConfig:
         _judge_pool(new)
     if new.api_port != config.api_port:
         _judge_port(new)
-    return new
+    if config.is_balanced:
+        _judge_shared(config, new)
+    return balanced(new)
+
+
+def _judge_shared(config: ClusterConfig, new: ClusterConfig) -> None:
+    """Refuses to change what several control planes rest on."""
+    if new.control_planes < config.control_planes:
+        raise ClusterError(
+            f"--control-planes: this machine has {config.control_planes}, and their number can only grow"
+        )
+    if new.api_port != config.api_port:
+        raise ClusterError(f"--api-port: a cluster with several control planes keeps its port, {config.api_port}")
+    if new.has_own_etcd != config.has_own_etcd:
+        raise ClusterError("--store: a cluster with several control planes cannot move to or from an etcd of its own")
 
 
 def differences(old: ClusterConfig, new: ClusterConfig) -> dict[str, Any]:
@@ -123,6 +144,10 @@ def _with(config: ClusterConfig, options: Options) -> ClusterConfig:
         local_nodes=_local_nodes(config, options.nodes),
         **asked(config),
     )
+    if (new.control_planes > 1 or new.peer_address) and new.store == EMBEDDED:
+        if options.store:
+            raise ClusterError("--store: several control planes share an etcd; leave the option out, or name one")
+        new = replace(new, store=OWN_ETCD)
     if new.has_own_etcd:
         program("etcd")
     if new.feature_gates or new.runtime_config:

@@ -121,7 +121,7 @@ def _node_identity(signer: _Signer, node: NodeConfig, ca: bytes) -> None:
     signer.client(Pair(files.client, files.client), user, identity.GROUP)
     if not _good(serving := Pair(files.serving, files.serving), set()):
         signer.server(serving, user, [node.name, *node.addresses()], identity.GROUP)
-    files.write_kubeconfig(node.server, ca)
+    files.write_kubeconfig(node.api_url, ca)
 
 
 def ensure_alone(directory: Path) -> Paths:

@@ -15,13 +15,14 @@ from navarch.cluster import state, systemd
 from navarch.host.platform import SEARCH_PATH, hybrid_cgroup_mount, program
 from navarch.host.supervisor import Child, Process, supervise
 from navarch.kernel import namespaces
+from navarch.node import config as node_config
 from navarch.node import node_paths, runtime
 from navarch.node.config import STARTED, NodeConfig
 from navarch.node.layout import MAX_PLANES, MachineLayout
 from navarch.node.spec import ClusterSpec
 
 CONTAINERD, CONTROL_PLANE, NODE, SUPERVISOR = "containerd", "control-plane", "node", "supervisor"
-ETCD = "etcd"
+ETCD, BALANCER = "etcd", "balancer"
 CONFIGURED = "configured"
 """The file beside the pid files which says that the node was prepared since the machine started."""
 
@@ -46,7 +47,9 @@ def parts_of(layout: MachineLayout) -> tuple[str, ...]:
     """Returns the processes under a node's supervisor, in the order in which they start; they stop in reverse."""
     config = state.load(layout) or state.bereft(layout)
     members = [name for name in MEMBERS if etcd_file(layout, name).exists()]
-    return CONTAINERD, *members, *PLANES[: config.control_planes if config else 0], NODE
+    kept = config or node_config.load(layout)
+    balancer = [BALANCER] if kept and kept.spec.balancer_port and not layout.is_local_node else []
+    return CONTAINERD, *members, *balancer, *PLANES[: config.control_planes if config else 0], NODE
 
 
 def child(node: NodeConfig, name: str) -> Child:
@@ -54,7 +57,9 @@ def child(node: NodeConfig, name: str) -> Child:
     if name in MEMBERS:
         command = [ETCD, "--config-file", str(etcd_file(layout, name))]
     elif name in PLANES:
-        command = navarch_command(layout, "controlplane")
+        command = navarch_command(layout, "controlplane", "--plane", str(PLANES.index(name) + 1))
+    elif name == BALANCER:
+        command = navarch_command(layout, "balancer")
     elif name == CONTAINERD:
         command = runtime.containerd_command(layout)
     else:
@@ -166,7 +171,7 @@ def stop_all(layout: MachineLayout) -> None:
     from navarch.node import shims, teardown  # lazily: a supervisor stays small
 
     systemd.remove(layout)
-    for name in (SUPERVISOR, NODE, *PLANES, *MEMBERS, CONTAINERD):
+    for name in (SUPERVISOR, NODE, *PLANES, BALANCER, *MEMBERS, CONTAINERD):
         if found := process(layout, name):
             found.stop(40.0 if name == SUPERVISOR else 10.0)
     teardown.kill_containers(layout)

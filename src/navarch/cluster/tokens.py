@@ -47,24 +47,32 @@ def delete(api: AdminApi, token: str) -> None:
     api.request("DELETE", f"{SECRETS}/{PREFIX}{id}")
 
 
+def reachable_address(config: ClusterConfig) -> str:
+    """Raises ClusterError."""
+    if (own := config.outer_address()) in (LOOPBACK, "::1"):
+        raise ClusterError("this machine is on no network, so no other can reach it")
+    return own
+
+
 def open_server(config: ClusterConfig, host: str) -> str:
     """Has the running API server listen on the machine's network, with a certificate that fits `host` too, where one is given.
 
     Returns its URL for other machines. Raises ClusterError."""
-    own = config.nodes[0].addresses()[0] if config.bind_address in (ANY, LOOPBACK) else config.bind_address
-    if own in (LOOPBACK, "::1"):
-        raise ClusterError("this machine is on no network, so no other can reach it")
+    own = reachable_address(config)
     wanted = replace(
         config,
         bind_address=ANY if config.bind_address == LOOPBACK else config.bind_address,
         api_names=tuple(dict.fromkeys([*config.api_names, *filter(None, [host])])),
     )
-    process = processes.process(config.layout, processes.CONTROL_PLANE)
-    if not (process and AdminApi.of(config).ready()):
+    running = [found for part in processes.PLANES if (found := processes.process(config.layout, part))]
+    if not (running and AdminApi.of(config).ready()):
         raise ClusterError("the API server does not answer; try: navarch status")
     state.save(wanted)
     pki.ensure(wanted)
-    os.kill(process.pid, signal.SIGHUP)
+    for process in running:
+        os.kill(process.pid, signal.SIGHUP)
+    if wanted.bind_address != config.bind_address:
+        processes.restart(config.layout, processes.BALANCER)
     api, deadline = AdminApi.of(wanted, url(own, config.api_port)), time.monotonic() + OPEN_SECONDS
     while not api.ready():
         if time.monotonic() > deadline:

@@ -84,7 +84,7 @@ class Server:
 
     async def listen(self, host: str | list[str], port: int) -> None:
         loop = asyncio.get_running_loop()
-        self._room = max(1, min(self.limits.connections, _files() - RESERVED_FILES))
+        self._room = max(1, min(self.limits.connections, most_files() - RESERVED_FILES))
         await self._bind(host, port)
         self._sweeper = loop.call_later(SWEEP_SECONDS, self._sweep)
 
@@ -175,7 +175,7 @@ class Server:
             self._sweeper.cancel()
 
 
-def _files() -> int:
+def most_files() -> int:
     """Returns how many files the process may have open, once it has asked for all that it may have."""
     soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
     with suppress(ValueError, OSError):

@@ -20,6 +20,7 @@ from navarch.controlloop.plan import Caches, Controller
 from navarch.ingress.gateway.classes import ClassController, is_ours
 from navarch.ingress.model import CONTROLLER
 from navarch.machinery.clock import World
+from navarch.machinery.go_text import host_port
 from navarch.machinery.trees import get
 
 if TYPE_CHECKING:
@@ -39,6 +40,8 @@ class IngressConfig:
     proxy_address: str
     """What proxies listen at."""
     authorities: Authorities
+    xds_listen: tuple[str, int] | None = None
+    """Where the xDS server listens, if a balancer stands before it."""
 
 
 def has_work(caches: Caches) -> bool:
@@ -93,8 +96,8 @@ class Manager:
         from navarch.ingress.xds.server import XdsConfig, XdsServer
 
         config, recorder = self._config, Recorder(self._client, self._world, "ingress-controller")
-        host = f"[{config.xds_host}]" if ":" in config.xds_host else config.xds_host
-        settings = XdsConfig(f"{host}:{config.xds_port}", config.certificate, config.key, config.proxy_address)
+        address = host_port(*(config.xds_listen or (config.xds_host, config.xds_port)))
+        settings = XdsConfig(address, config.certificate, config.key, config.proxy_address)
         server = XdsServer(settings, self._client, Backends(self._informers), recorder)
         cleanup.push_async_callback(recorder.stop)
         cleanup.push_async_callback(server.stop)

@@ -46,6 +46,8 @@ class NetworkConfig:
     behind: str = ""
     """The node through which alone other machines reach this one."""
     encrypted: bool = False
+    balanced: bool = False
+    """Whether every machine has the API server's address, for its own pods and local nodes."""
 
     @cached_property
     def pod_ranges(self) -> tuple[Network, ...]:

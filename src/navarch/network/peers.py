@@ -127,7 +127,10 @@ def read_peers(config: NetworkConfig, me: Peer, nodes: Iterable[Published]) -> t
     claims.add(me)
     for node in sorted(node for node in nodes if node.annotation and node.name != me.name):
         try:
-            peer = read_peer(config, node, read_attachment(node.annotation))
+            attachment = read_attachment(node.annotation)
+            if config.balanced and node.name != config.behind:
+                attachment = attachment._replace(api_server=False)
+            peer = read_peer(config, node, attachment)
             claims.add(peer)
             peers.append(peer)
         except ValueError as error:

@@ -149,6 +149,7 @@ class Node:
         self._config, self._world, self._restart = config, world, restart
         layout, node_ips, files = config.layout, config.addresses(), IdentityFiles(config.layout)
         self._certificate = WatchedFiles(files.client)
+        files.write_kubeconfig(config.api_url, files.ca.read_bytes())
         self._client = client = HttpClient.from_kubeconfig(files.kubeconfig, "kubelet")
         self._informers = informers = InformerFactory(client, world)
         renewed = (
@@ -262,7 +263,7 @@ class Node:
             except (StatusError, OSError) as error:
                 lines = str(error).split("\n")  # /readyz lists its checks, with [-] before those that fail
                 if told != (told := next((line for line in lines if line.startswith("[-]")), lines[0])):
-                    log.info("waiting for the API server at %s: %s", self._config.server, told)
+                    log.info("waiting for the API server at %s: %s", self._config.api_url, told)
                 if self._certificate.changed():
                     self._restart()
             await self._world.sleep(API_RETRY_SECONDS)

@@ -6,6 +6,7 @@ from dataclasses import dataclass, replace
 from urllib.parse import urlsplit
 
 from navarch.host import config_file, hostname
+from navarch.machinery.go_text import host_port
 from navarch.network.config import NetworkConfig
 from navarch.node.layout import MachineLayout
 from navarch.node.spec import ClusterSpec
@@ -41,6 +42,12 @@ class NodeConfig:
     def api_port(self) -> int:
         return urlsplit(self.server).port or 443
 
+    @property
+    def api_url(self) -> str:
+        """The URL that the node asks: that of its machine's balancer, where there is one."""
+        spec = self.spec
+        return f"https://{host_port(spec.api_address, spec.balancer_port)}" if spec.balancer_port else self.server
+
     def addresses(self) -> tuple[str, ...]:
         """Finds the node's addresses, in the order of the cluster's families: the chosen ones, else those of the link that
         leads to the API server."""
@@ -62,6 +69,7 @@ class NodeConfig:
             state_dir=layout.state,
             behind=self.behind,
             encrypted=spec.encrypted,
+            balanced=bool(spec.balancer_port),
         )
 
 

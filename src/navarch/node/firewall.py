@@ -12,7 +12,7 @@ from collections.abc import Iterable, Iterator
 
 from navarch.host.platform import SEARCH_PATH
 from navarch.network.config import FROM_NODE_MARK, Network, NetworkConfig
-from navarch.node.layout import MachineLayout
+from navarch.node.layout import XDS_PORT, MachineLayout
 
 PROGRAMS = {4: "iptables", 6: "ip6tables"}
 
@@ -22,6 +22,8 @@ def openings(layout: MachineLayout, api_port: int, network: NetworkConfig, pods:
     pods and nodes reach the API, DNS, the kubelet and what monitoring reads. Strangers reach no more than before."""
     nodes = f"-m mark --mark {FROM_NODE_MARK}/{FROM_NODE_MARK}"
     served = ",".join(map(str, (api_port, *layout.node_ports.values(), *layout.control_ports.values())))
+    if network.balanced:
+        served += f",{XDS_PORT},{layout.plane_ports[0]}:{layout.plane_ports[-1]}"
     for match in (f"-s {pods}", f"-d {pods}", f"-i {layout.link_bridge}", f"-o {layout.link_bridge}"):
         yield "FORWARD", match
     yield "INPUT", f"{nodes} -p udp --dport {network.tunnel_port}"

@@ -12,6 +12,7 @@ from navarch.kubelet.cgroup_tree import CGROUPFS, CgroupTree
 DEFAULT_NAME = "navarch"
 STATE_ROOT = Path("/var/lib/navarch")
 RUN_ROOT = Path("/run/navarch")
+XDS_PORT = 10261
 MAX_PLANES = 5
 """Control planes of one cluster on one machine."""
 
@@ -74,7 +75,7 @@ class MachineLayout:
     @property
     def xds_port(self) -> int:
         """The port at which proxies get their configuration."""
-        return self.port(10261)
+        return self.port(XDS_PORT)
 
     @property
     def dns_port(self) -> int:

@@ -32,6 +32,8 @@ class ClusterSpec:
     """Whether the pod network is encrypted between nodes."""
     hardened: bool = False
     """Whether the cluster follows the CIS benchmark, at the price of some convenience."""
+    balancer_port: int = 0
+    """With several control planes, the port at which each machine's balancer stands for them."""
 
     def __post_init__(self) -> None:
         if not (self.pod_cidrs and self.service_cidrs):
@@ -54,6 +56,11 @@ class ClusterSpec:
     def families(self) -> tuple[int, ...]:
         """4 and 6, or one of them."""
         return tuple(ipaddress.ip_network(cidr).version for cidr in self.service_cidrs)
+
+    @property
+    def api_address(self) -> str:
+        """The address at which pods and local nodes reach the API server: the last of the pod range."""
+        return str(ipaddress.ip_network(self.pod_cidrs[0])[-2])
 
     @property
     def dns_ip(self) -> str:

@@ -18,6 +18,7 @@ from navarch.client.resources import (
     ROLES,
     STORAGE_CLASSES,
 )
+from navarch.cluster import planes
 from navarch.cluster.addons.definitions import built_in
 from navarch.cluster.pki import ADMINISTRATORS, KUBELET_CLIENT
 from navarch.dns import corefile
@@ -114,7 +115,7 @@ def kept(spec: ClusterSpec) -> Iterator[tuple[Resource, Obj]]:
         binding = {"roleRef": _reference("ClusterRole", role), "subjects": [_reference(kind, who)]}
         yield CLUSTER_ROLE_BINDINGS, {"metadata": {"name": name}, **binding}
     metadata = {"name": NODE_CONFIG, "namespace": CONFIG_MAP.namespace}
-    rule = _rule("", "configmaps") | {"resourceNames": [CONFIG_MAP.name, corefile.NAME]}
+    rule = _rule("", "configmaps") | {"resourceNames": [CONFIG_MAP.name, corefile.NAME, planes.CONFIG_MAP.name]}
     readers = [_reference("Group", NODES), _reference("Group", JOINING_NODES)]
     yield ROLES, {"metadata": metadata, "rules": [rule]}
     yield ROLE_BINDINGS, {"metadata": metadata, "roleRef": _reference("Role", NODE_CONFIG), "subjects": readers}
