@@ -257,13 +257,13 @@ def ratios(ours: Report, other: Report) -> Report:
 
 
 @contextlib.contextmanager
-def own_server() -> Generator[Path]:
+def own_server(*options: str) -> Generator[Path]:
     """An API server of this tree; yields its kubeconfig."""
     with tempfile.TemporaryDirectory(prefix="navarch-bench-") as directory:
         kubeconfig = Path(directory) / "admin.kubeconfig"
         command = [sys.executable, "-m", "navarch.cli.main", "apiserver", "--secure-port", "0", "--data-dir", directory]
         with open(Path(directory) / "log", "wb") as log:
-            process = subprocess.Popen(command, stdout=log, stderr=log)
+            process = subprocess.Popen([*command, *options], stdout=log, stderr=log)
         try:
             while not kubeconfig.exists():
                 if process.poll() is not None:
