@@ -155,3 +155,14 @@ def test_what_is_written_while_undo_asks_is_kept(
     monkeypatch.setattr(click, "confirm", hesitate)
     assert f"configmaps/new -n {namespace} stays as it is" in me.navarch(f"undo --since {since}", 1)
     assert server.get("cm/old", "-n", namespace)["metadata"]["labels"] == {"late": "1"}
+
+
+def test_history_outlives_a_crash(processes: Processes) -> None:
+    me, process = Person(processes, "default"), processes.api_server()
+    me.kubectl("create configmap a --from-literal=x=1")
+    me.navarch("history")  # the log has begun
+    me.kubectl("delete configmap a --wait=false")
+    process.kill()
+    process.wait()
+    processes.api_server()
+    assert "configmaps/a -n default created again" in me.navarch("undo --last -y")
