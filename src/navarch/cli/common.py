@@ -163,6 +163,8 @@ def _meant(anywhere: MachineLayout) -> str:
     from navarch.cluster import kubeconfig  # lazily: a cluster's processes are told which it is
 
     if current := kubeconfig.current(kubeconfig.merged_files()):
+        if cluster := current.forked_from:
+            raise click.ClickException(f"the current context is a fork's; for the cluster itself, say --name {cluster}")
         for config in state.all_clusters(anywhere):
             if current.leads_to(config):
                 return config.name

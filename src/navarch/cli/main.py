@@ -22,6 +22,7 @@ SECTIONS = {
         "kubectl": "Run kubectl against a cluster.",
         "kubeconfig": "Print an admin kubeconfig.",
         "image": "Load images into a cluster.",
+        "fork": "Try a change or an upgrade on a copy of a cluster.",
         "why": "Say why a pod is where it is, or what stops a connection.",
     },
     "The past": {
@@ -52,8 +53,8 @@ SECTIONS = {
     },
 }
 """Commands as help shows them: name -> line."""
-INTERNAL = ("agent", "balancer", "controlplane", "supervise")
-"""What `up` starts."""
+INTERNAL = ("agent", "balancer", "controlplane", "forked", "supervise")
+"""What `up` and `fork` start."""
 COMMANDS = (*(name for section in SECTIONS.values() for name in section), *INTERNAL)
 """The module is cli/<name with '-' as '_'>.py, and has a click command `command`."""
 

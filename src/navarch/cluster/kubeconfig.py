@@ -16,6 +16,8 @@ from navarch.machinery.types import Obj
 from navarch.node.layout import DEFAULT_NAME
 
 SECTIONS = ("clusters", "users", "contexts")
+FORK = "-fork."
+"""Stands between the context of a cluster and the name of its fork. No cluster has a dot in its name."""
 PREVIOUS = "navarch/previous-context"
 """The extension of a context that names the one which was current before it."""
 
@@ -43,6 +45,13 @@ class Context(NamedTuple):
     def is_navarch(self) -> bool:
         """Whether `up`, or `navarch apiserver`, wrote the entry."""
         return self.cluster.partition("-")[0] == DEFAULT_NAME
+
+    @property
+    def forked_from(self) -> str:
+        """The name of the cluster whose fork it leads to; empty where it leads to no fork."""
+        if not self.is_navarch or FORK not in self.cluster:
+            return ""
+        return self.cluster.partition(FORK)[0].removeprefix(f"{DEFAULT_NAME}-")
 
 
 def context_name(config: ClusterConfig) -> str:
@@ -188,9 +197,19 @@ def add_to_user_file(config: ClusterConfig, admin: Obj) -> Path:
     return path
 
 
+def add_context(own: Obj) -> None:
+    """Merges a kubeconfig into the user's file, whose current context stays."""
+    path = user_file()
+    existing = _read(path)
+    _write(path, merge(existing, own) | {"current-context": existing.get("current-context") or ""})
+
+
 def remove_from_user_file(config: ClusterConfig) -> None:
-    """Takes the cluster's context out of every file of the user's that has it."""
-    name = context_name(config)
+    remove_context(context_name(config))
+
+
+def remove_context(name: str) -> None:
+    """Takes a context out of every file of the user's that has it."""
     for path in user_files():
         existing = _read(path)
         if any(entry.get("name") == name for section in SECTIONS for entry in existing.get(section) or []):

@@ -24,6 +24,7 @@ from navarch.cluster import (
 from navarch.cluster.adminapi import AdminApi, hindrance_of
 from navarch.cluster.config import EMBEDDED, LOOPBACK, OWN_ETCD, ClusterConfig
 from navarch.cluster.errors import ClusterError
+from navarch.cluster.forks import lifecycle as forks
 from navarch.cluster.progress import Progress, Step
 from navarch.host import ports
 from navarch.host.files import private_folder
@@ -240,6 +241,8 @@ def down(place: MachineLayout, progress: Progress, keep_data: bool = False) -> b
     if config and config.peer_address and not keep_data:
         plane_machines.leave(config, progress)
     with progress.step("processes and containers ended", "containers to end"), ThreadPoolExecutor() as threads:
+        for fork in forks.of(config) if config else ():
+            forks.remove(fork)
         list(threads.map(processes.stop_all, (node.layout for node in nodes[1:])))
         processes.stop_all(nodes[0].layout)
     with progress.step("network, cgroups and files removed", "images and volumes to be deleted"):

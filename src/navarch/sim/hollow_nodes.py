@@ -23,6 +23,7 @@ from navarch import KUBERNETES_VERSION
 from navarch.api.metrics.samples import Sample, Use
 from navarch.api.objects import TERMINAL
 from navarch.api.well_known import ZONE
+from navarch.apiserver.outbound.reachability import is_real
 from navarch.client.informer import Informer, InformerFactory
 from navarch.client.interface import Client
 from navarch.client.resources import LEASES, NODES, PODS
@@ -60,6 +61,38 @@ class Shape:
     """Dealt out in turn."""
     job_seconds: float = float("inf")
     """How long containers of a Job's pods run that do not say it."""
+
+
+@dataclass(frozen=True, slots=True)
+class Takeover:
+    """Nodes that exist already, and go on as hollow ones."""
+
+    nodes: Sequence[str] = ()
+    pods: Mapping[str, int] = field(default_factory=dict[str, int])
+    """Uid and generation of the pods that real kubelets have reported on."""
+
+    def keeps(self, pod: Obj) -> bool:
+        """Whether the pod stays as its kubelet left it: until it is changed, deleted, or told how to go on."""
+        meta = pod["metadata"]
+        if self.pods.get(meta["uid"]) != meta.get("generation", 0) or "deletionTimestamp" in meta:
+            return False
+        return not any(name.startswith(PREFIX) for name in meta.get("annotations") or ())
+
+
+def take_over(nodes: Iterable[Obj], pods: Iterable[Obj]) -> Takeover:
+    """Takes the nodes that are ready; one that is down stays down."""
+    ready = {node["metadata"]["name"]: node for node in nodes if _is_ready(node)}
+    real = {name for name, node in ready.items() if is_real(node)}
+    generations = {
+        pod["metadata"]["uid"]: pod["metadata"].get("generation", 0)
+        for pod in (pods if real else ())
+        if pod["spec"].get("nodeName") in real and pod["status"].get("startTime")
+    }
+    return Takeover(list(ready), generations)
+
+
+def _is_ready(node: Obj) -> bool:
+    return any(c["type"] == "Ready" and c["status"] == "True" for c in node["status"].get("conditions") or ())
 
 
 def node_object(name: str, index: int, shape: Shape, now: float) -> Obj:
@@ -112,7 +145,8 @@ class HollowKubelet:
 
     name = "hollow-kubelet"
 
-    def __init__(self, nodes: Iterable[str], job_seconds: float = float("inf")) -> None:
+    def __init__(self, nodes: Iterable[str], job_seconds: float = float("inf"), taken: Takeover = Takeover()) -> None:
+        self._taken = taken
         self._nodes = frozenset(nodes)
         self._job_seconds = job_seconds
         self._addresses: dict[str, str] = {}
@@ -129,7 +163,7 @@ class HollowKubelet:
 
     def observe(self, key: Key, caches: Caches) -> Seen | None:
         pod = caches[PODS].get(key.namespace, key.name)
-        if pod is None or pod["spec"].get("nodeName") not in self._nodes:
+        if pod is None or pod["spec"].get("nodeName") not in self._nodes or self._taken.keeps(pod):
             return None
         uid = pod["metadata"]["uid"]
         if uid not in self._addresses:
@@ -247,7 +281,7 @@ class HollowHeartbeat:
         else:
             # Whatever the cache shows: a watch that lags must not cost the node its lease.
             plan.actions.append(Patch(LEASES, Key(LEASE_NAMESPACE, name), {"spec": renewed}))
-        if not any(c["type"] == "Ready" and c["status"] == "True" for c in node["status"].get("conditions") or ()):
+        if not _is_ready(node):
             again = {"metadata": {"uid": uid}, "status": {"conditions": [_ready(now)]}}
             plan.actions.append(Patch(NODES, Key("", name), again, type="strategic", subresource="status"))
         return plan
@@ -259,7 +293,8 @@ NODE_INDEX = "hollow-node"
 class HollowUse:
     """Tells what the pods of hollow nodes use, as their kubelets would."""
 
-    def __init__(self, pods: Informer, world: World) -> None:
+    def __init__(self, pods: Informer, world: World, taken: Takeover) -> None:
+        self._taken = taken
         self._pods = pods
         self._world = world
         self._spent: dict[str, tuple[float, float]] = {}
@@ -272,7 +307,7 @@ class HollowUse:
         cores = memory = 0.0
         for pod in self._pods.by_index(NODE_INDEX, node["metadata"]["name"]):
             status, meta = pod.get("status") or {}, pod["metadata"]
-            if status.get("phase") != "Running":
+            if status.get("phase") != "Running" or self._taken.keeps(pod):  # made-up use would move autoscalers
                 continue
             notes = meta.get("annotations") or {}
             rate = Quantity.of(notes.get(f"{PREFIX}cpu", "1m")).nano / NANO
@@ -293,18 +328,26 @@ class HollowNodes:
     """A number of hollow nodes on one API server. `start()` returns when all are registered."""
 
     def __init__(
-        self, client: Client, world: World, count: int, *, shape: Shape | None = None, prefix: str = "hollow-"
+        self,
+        client: Client,
+        world: World,
+        count: int,
+        *,
+        shape: Shape | None = None,
+        prefix: str = "hollow-",
+        taken: Takeover = Takeover(),
     ) -> None:
         self._client = client
         self._world = world
         self._shape = shape or Shape()
-        self.names = [f"{prefix}{index}" for index in range(count)]
+        self._new = [f"{prefix}{index}" for index in range(count)]
+        self.names = [*self._new, *taken.nodes]
         self.heartbeat = HollowHeartbeat(self.names)
         self._informers = InformerFactory(client, world)
-        self.use = HollowUse(self._informers[PODS], world)
+        self.use = HollowUse(self._informers[PODS], world, taken)
         self._loops: list[ControllerLoop[Any]] = [
             ControllerLoop(
-                HollowKubelet(self.names, self._shape.job_seconds),
+                HollowKubelet(self.names, self._shape.job_seconds, taken),
                 client,
                 self._informers,
                 world,
@@ -330,7 +373,7 @@ class HollowNodes:
     async def start(self) -> None:
         self._informers.start()
         await asyncio.gather(*(loop.start() for loop in self._loops))
-        waiting = list(enumerate(self.names))
+        waiting = list(enumerate(self._new))
         waiting.reverse()
         await asyncio.gather(*(self._register(waiting) for _ in range(min(REGISTERING, len(waiting)))))
 

@@ -48,6 +48,17 @@ class MemoryStore:
         self.watches: dict[_Watch, None] = {}
         """In the order of their coming, so that a simulation repeats itself."""
 
+    def load(self, page: Page) -> None:
+        """Fills a new store with what another held at a revision. It has no history from before that."""
+        self._data = {kv.key: kv for kv in page.kvs}
+        self._keys = sorted(self._data)
+        self._revision = self._compacted = page.revision
+
+    def copy_from(self, other: MemoryStore) -> None:
+        """Does the same with what another holds now, without a look at each key."""
+        self._data, self._keys = other._data.copy(), other._keys.copy()
+        self._revision = self._compacted = other._revision
+
     @property
     def revision(self) -> int:
         return self._revision

@@ -7,7 +7,8 @@ import subprocess
 import sys
 import tempfile
 import threading
-from collections.abc import Coroutine
+from collections.abc import Coroutine, Generator
+from contextlib import contextmanager
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, TypeVar
 
@@ -17,6 +18,8 @@ from navarch.testing.options import Options
 if TYPE_CHECKING:
     import asyncio
 
+    from navarch.apiserver.server import ApiServer
+    from navarch.cluster.forks.origin import Origin
     from navarch.testing.client import Client
     from navarch.testing.containers import ContainerCluster
 
@@ -56,6 +59,7 @@ class Cluster:
         self._subprocess = subprocess or self._options.kubernetes_version != releases.current()
         self._containers = containers
         self._real: ContainerCluster | None = None
+        self._origin: Origin | None = None
         self._users = 0
         self._home: tempfile.TemporaryDirectory[str] | None = None
         self._client: Client | None = None
@@ -105,6 +109,20 @@ class Cluster:
         write_kubeconfig(path, self.url, authority.pem, authority.client(user, *groups))
         return path
 
+    @contextmanager
+    def fork(self) -> Generator[Cluster]:
+        """A copy of the cluster as it is now, for as long as a `with` lasts: set up once, and give each test a fork.
+
+        It has an address and an authority of its own, and calls no webhook or extension server."""
+        from navarch.cluster.forks.origin import of_server
+
+        if self._thread is None or self._thread.server is None:
+            raise RuntimeError("only a cluster that runs in this process can be forked, within its `with`")
+        fork = Cluster(kubernetes_version=self._options.kubernetes_version)
+        fork._options, fork._origin = self._options, self.ask(of_server(self._thread.server.core))
+        with fork:
+            yield fork
+
     def ask(self, work: Coroutine[Any, Any, T]) -> T:
         """Runs something on the cluster's event loop, and waits for it."""
         if self._thread is None:
@@ -125,7 +143,7 @@ class Cluster:
             elif self._subprocess:
                 self._process = _start_subprocess(self.directory, self._options)
             elsewhere = self._containers or self._subprocess
-            self._thread = _Thread(None if elsewhere else (self.directory, self._options))
+            self._thread = _Thread(None if elsewhere else (self.directory, self._options, self._origin))
         except BaseException:
             self._end()
             raise
@@ -160,9 +178,10 @@ class Cluster:
 class _Thread:
     """An event loop in a thread: the cluster's, or only its client's."""
 
-    def __init__(self, served: tuple[Path, Options] | None) -> None:
+    def __init__(self, served: tuple[Path, Options, Origin | None] | None) -> None:
         """Returns when the cluster is ready; raises what kept it from that."""
         self._served = served
+        self.server: ApiServer | None = None
         self._started = threading.Event()
         self._failure: BaseException | None = None
         self._loop: asyncio.AbstractEventLoop | None = None
@@ -209,7 +228,8 @@ class _Thread:
             return
         from navarch.testing.inprocess import served
 
-        async with served(*self._served):
+        async with served(*self._served) as server:
+            self.server = server
             self._started.set()
             await self._told.wait()
 

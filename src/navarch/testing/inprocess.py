@@ -29,11 +29,13 @@ from navarch.testing.files import keep_pair, write, write_kubeconfig
 from navarch.testing.options import Options
 
 if TYPE_CHECKING:
+    from navarch.cluster.forks.origin import Origin
     from navarch.sim.hollow_nodes import HollowNodes
 
 HOST = "127.0.0.1"
 NAMES = ("localhost", "kubernetes", "kubernetes.default", "kubernetes.default.svc")
 NODES, ACCOUNTS = GroupResource("", "nodes"), GroupResource("", "serviceaccounts")
+PODS = GroupResource("", "pods")
 ZONES = ("a", "b")
 """Of hollow nodes, in turn."""
 JOB_SECONDS = 0.1
@@ -64,21 +66,27 @@ async def api_server(
 
 @asynccontextmanager
 async def control_plane(
-    server: ApiServer, options: Options, root_ca: str = "", signing: tuple[bytes, bytes] | None = None
+    server: ApiServer,
+    options: Options,
+    root_ca: str = "",
+    signing: tuple[bytes, bytes] | None = None,
+    origin: Origin | None = None,
 ) -> AsyncGenerator[HollowNodes | None]:
     """Controllers (each with its own rights), scheduler and hollow nodes on a server of this process. With controllers,
     pods can be made in `default` from the start, and nodes have lost the taint that they begin with. `signing` is the
-    certificate and the key that sign certificate requests."""
+    certificate and the key that sign certificate requests. A fork, which has an `origin`, keeps the nodes that it has."""
     plane = ControlPlane(server)
-    hollow = hollow_nodes(server, options.nodes, options.job_seconds) if options.nodes else None
+    hollow = hollow_nodes(server, options.nodes, options.job_seconds, forked=bool(origin)) if options.nodes else None
     try:
         config = _Ranges((MANY_NODES_CIDR,) if options.nodes > MANY_NODES else ClusterSpec().pod_cidrs)
+        if origin and origin.pod_cidrs:
+            config = _Ranges(origin.pod_cidrs)
         await plane.start(
             config, root_ca, controllers=options.controllers, scheduler=options.scheduler, signing=signing
         )
         if hollow:
             await hollow.start()
-        if options.controllers:
+        if options.controllers and not origin:
             await until("pods can be made, and all nodes take them", _Ready(server), 0.002, 12 + options.nodes / 20)
         yield hollow
     finally:
@@ -87,11 +95,18 @@ async def control_plane(
         await plane.stop()
 
 
-def hollow_nodes(server: ApiServer, count: int, job_seconds: float = JOB_SECONDS) -> HollowNodes:
-    """Hollow nodes, not yet started, whose use of CPU and memory the server's metrics API tells."""
-    from navarch.sim.hollow_nodes import HollowNodes, Shape
+def hollow_nodes(
+    server: ApiServer, count: int, job_seconds: float = JOB_SECONDS, *, forked: bool = False
+) -> HollowNodes:
+    """Hollow nodes, not yet started, whose use of CPU and memory the server's metrics API tells.
 
-    nodes = HollowNodes(server.system, server.world, count, shape=Shape(zones=ZONES, job_seconds=job_seconds))
+    `forked`: they take the place of the server's nodes, however many those are."""
+    from navarch.sim.hollow_nodes import HollowNodes, Shape, Takeover, take_over
+
+    shape, taken, caches = Shape(zones=ZONES, job_seconds=job_seconds), Takeover(), server.core.caches
+    if forked:
+        taken = take_over((e.peek() for e in caches[NODES].range()), (e.peek() for e in caches[PODS].range()))
+    nodes = HollowNodes(server.system, server.world, 0 if forked else count, shape=shape, taken=taken)
     server.usage.source = nodes.use.sample
     return nodes
 
@@ -125,9 +140,14 @@ async def cluster(nodes: int) -> AsyncGenerator[tuple[ApiServer, HollowNodes]]:
 
 
 @asynccontextmanager
-async def served(directory: Path, options: Options) -> AsyncGenerator[None]:
+async def served(
+    directory: Path,
+    options: Options,
+    origin: Origin | None = None,
+    answering: Callable[[ApiServer], None] | None = None,
+) -> AsyncGenerator[ApiServer]:
     """A cluster that listens on loopback, with an authority of its own; `directory` has the authority's files and the
-    administrator's kubeconfig once it is ready."""
+    administrator's kubeconfig once it is ready. With an `origin` it is a fork. `answering` is called before controllers start."""
     authority = Authority.new("navarch-testing")
     serving = keep_pair(directory, "server", authority.server("kube-apiserver", NAMES, [HOST, "10.96.0.1"]))
     admin = authority.client("kubernetes-admin", "system:masters")
@@ -142,17 +162,22 @@ async def served(directory: Path, options: Options) -> AsyncGenerator[None]:
         # Without controllers nobody makes service accounts: pods are taken without one, as in envtest.
         admission=Settings() if options.controllers else Settings(disabled=frozenset({"ServiceAccount"})),
     )
+    if origin:
+        config = replace(origin.config, client_ca_pem=config.client_ca_pem, token_key_pem=config.token_key_pem)
     serving_config = ServingConfig(host=HOST, port=0, certificate=serving[0], key=serving[1])
-    api = await ApiProcess.start(serving_config, config, MemoryStore(), RealWorld())
+    api = await ApiProcess.start(serving_config, config, origin.store if origin else MemoryStore(), RealWorld())
     try:
         url = f"https://{HOST}:{api.port}"
         write(directory / "url", url.encode())
         write_kubeconfig(directory / "kubeconfig", url, authority.pem, admin)
-        await api.server.system.create(STORAGE_CLASSES, STANDARD)
+        if not origin:
+            await api.server.system.create(STORAGE_CLASSES, STANDARD)
+        if answering:
+            answering(api.server)
         signing = authority.pem, authority.key_pem
         options = replace(options, job_seconds=JOB_SECONDS)
-        async with control_plane(api.server, options, authority.pem.decode(), signing):
-            yield
+        async with control_plane(api.server, options, authority.pem.decode(), signing, origin):
+            yield api.server
     finally:
         await api.stop()
 

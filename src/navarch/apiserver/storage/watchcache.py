@@ -23,6 +23,7 @@ from navarch.apiserver.storage.watchers import Change, Fanout
 from navarch.machinery import errors, trees
 from navarch.machinery.types import GroupResource, Obj
 from navarch.store.interface import KV, Event, Page, Store, Unreadable, WatchHandle
+from navarch.store.memory import MemoryStore
 
 log = logging.getLogger(__name__)
 ROOT = "/registry/"
@@ -341,6 +342,15 @@ class ResourceCache:
         self.fanout.add(Change(event.revision, entry, previous))
 
 
+class WarmStore(MemoryStore):
+    """A copy of a store that brings along the entries which another server has made of it."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        self.entries: dict[str, list[Entry]] = {}
+        """By a resource's prefix. The first server on this store takes them, and reads the other resources."""
+
+
 class CacheSet:
     """The caches of every resource, and their one watch of the store."""
 
@@ -398,7 +408,7 @@ class CacheSet:
         collects = gc.isenabled()
         gc.disable()
         try:
-            self.revision = await self._load()
+            self.revision = await (self._take(self.store) if isinstance(self.store, WarmStore) else self._load())
         finally:
             if collects:
                 gc.enable()
@@ -415,6 +425,15 @@ class CacheSet:
                 cache.fanout.forget(self._passed[0])
         self._passed.append(self.revision)
         self._sweeping = asyncio.get_running_loop().call_later(HISTORY_SECONDS / SWEEPS, self._sweep)
+
+    async def _take(self, store: WarmStore) -> int:
+        for prefix, cache in self._by_prefix.items():
+            if prefix in store.entries:
+                cache.load(store.entries.pop(prefix))
+            else:
+                for kv in (await store.range(prefix)).kvs:
+                    cache.load_stored(kv)
+        return store.revision
 
     async def _load(self) -> int:
         """Everything, at the revision that it returns. One page is read while the one before it is decoded."""

@@ -1,0 +1,1 @@
+"""Forks: isolated copies of a cluster, in memory and with hollow nodes (docs/state/fork.md)."""
