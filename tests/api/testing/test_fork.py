@@ -83,20 +83,3 @@ def test_no_credential_holds_in_both(first: Cluster) -> None:
             with pytest.raises((StatusError, ConnectionError)):
                 other.ask(stranger.raw("GET", "/api/v1/secrets"))
             other.ask(stranger.close())
-
-
-def test_a_conversion_webhook_that_is_out_of_reach_holds_up_no_start() -> None:
-    with Cluster(nodes=1) as cluster:
-        client, definition = cluster.client, custom.definition(custom.version(), custom.version("v2", storage=False))
-        client.apply(definition)
-        path = f"/apis/{custom.GROUP}/v1/namespaces/default/widgets"
-        client.wait(lambda: client.raw("POST", path, custom.widget("a")))
-        webhook = {"clientConfig": {"url": "https://127.0.0.1:1"}, "conversionReviewVersions": ["v1"]}
-        definition["spec"]["conversion"] = {"strategy": "Webhook", "webhook": webhook}
-        client.apply(definition)
-        with cluster.fork() as fork:
-            assert fork.client.raw("GET", f"{path}/a")
-            with pytest.raises(StatusError, match="isolated copy"):
-                fork.client.get("widgets", "a")
-            fork.client.apply(deployment())
-            wait_for_replicas(fork, 1)

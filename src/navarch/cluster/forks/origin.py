@@ -10,6 +10,7 @@ from navarch.apiserver.auth.bootstraptokens import SECRETS
 from navarch.apiserver.auth.bootstraptokens import TYPE as BOOTSTRAP_TOKEN
 from navarch.apiserver.config import ApiServerConfig
 from navarch.apiserver.core import Core
+from navarch.apiserver.field_manager import LAST_APPLIED
 from navarch.apiserver.storage.watchcache import MALFORMED, ROOT, WarmStore, resource_prefix, tree_of
 from navarch.cluster import pki
 from navarch.cluster.config import ClusterConfig
@@ -19,7 +20,6 @@ from navarch.store.interface import Page, Write
 from navarch.store.memory import MemoryStore
 
 ACCOUNT_TOKEN = "kubernetes.io/service-account-token"
-LAST_APPLIED = "kubectl.kubernetes.io/last-applied-configuration"
 
 
 @dataclass(frozen=True, slots=True)

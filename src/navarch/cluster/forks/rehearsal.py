@@ -12,10 +12,10 @@ import orjson
 from navarch.api import features, scheme
 from navarch.api.kind import Kind, Version
 from navarch.apiserver import codec
+from navarch.apiserver.field_manager import LAST_APPLIED
 from navarch.apiserver.storage.watchcache import MALFORMED, ROOT, tree_of
 from navarch.cluster.config import ClusterConfig
 from navarch.cluster.forks.lifecycle import Finding
-from navarch.cluster.forks.origin import LAST_APPLIED
 from navarch.machinery import trees
 from navarch.machinery.errors import FieldErrors, StatusError
 from navarch.machinery.types import Obj
