@@ -35,6 +35,8 @@ class ApiServerConfig:
     """The issuer of service account tokens."""
     extend_token_expiration: bool = True
     """Whether pods' tokens hold for a year instead of an hour, for clients that never read theirs again."""
+    authority_files: tuple[Path, ...] = ()
+    """Where authorities of clients and of front proxies appear when they are renewed."""
     client_ca_pem: bytes = b""
     """PEM bundle of the authorities whose client certificates name users; empty: certificates say nothing."""
     fixed_tokens: Mapping[str, User] = field(default_factory=dict[str, User])

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING
 from navarch import __version__
 from navarch.api.scheme import kinds
 from navarch.api.well_known import LAST_USED
+from navarch.apiserver.admission.certificates import CONFIG_MAPS, DenyListProtection
 from navarch.apiserver.admission.chain import Chain
 from navarch.apiserver.admission.metrics import AdmissionMetrics
 from navarch.apiserver.admission.plugins import PluginContext, standard_plugins
@@ -71,6 +72,7 @@ from navarch.history.config import PATH as HISTORY_PATH
 from navarch.http.client import nowhere
 from navarch.machinery import errors
 from navarch.machinery.clock import World
+from navarch.machinery.deny_list import DENY_LIST, is_revoked
 from navarch.machinery.metrics import Metrics
 from navarch.machinery.types import GroupResource, Obj
 from navarch.store.encryption.store import EncryptedStore
@@ -133,7 +135,7 @@ class ApiServer:
             metrics=AdmissionMetrics(self.metrics),
             client=lambda: self.system,
         )
-        core.admission.install(standard_plugins(admission))
+        core.admission.install([DenyListProtection(core.decide), *standard_plugins(admission)])
         operations = Operations(core.caches, core.admission, core.field_manager)
 
         self.tokens = ServiceAccountTokens(world, core.lookup, config.issuer, config.token_key_pem)
@@ -272,16 +274,30 @@ class ApiServer:
 
     # -- who asks
 
+    def publish_authorities(self) -> None:
+        """Tells extension servers of authorities that were renewed."""
+        self._system_objects.wake()
+
+    def is_revoked(self, der: bytes) -> bool:
+        """Whether a client's certificate is on the deny-list."""
+        return is_revoked(self.core.lookup(CONFIG_MAPS, *DENY_LIST), der)
+
     def _authenticators(self) -> list[Authenticator]:
         """Upstream's order: front proxies, certificates, tokens."""
         found: list[Authenticator] = []
         config = self.core.config
-        settings = config.authentication
+        settings, revoked, files = config.authentication, self.is_revoked, config.authority_files
         if settings.front_proxy_ca_pem:
-            found.append(FrontProxy(settings.front_proxy_ca_pem, settings.front_proxy_names, self.world))
+            found.append(
+                FrontProxy(settings.front_proxy_ca_pem, settings.front_proxy_names, self.world, revoked, files)
+            )
         if config.client_ca_pem:
             left = server_metrics.expirations(self.metrics)
-            found.append(ClientCertificates(config.client_ca_pem, self.world, seen=left.observe))
+            found.append(
+                ClientCertificates(
+                    config.client_ca_pem, self.world, seen=left.observe, is_revoked=revoked, renewed_in=files
+                )
+            )
         return [*found, self._bearer]
 
     def _token_sources(self) -> list[TokenSource]:

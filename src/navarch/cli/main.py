@@ -21,6 +21,7 @@ SECTIONS = {
         "status": "Say how a cluster and its parts are.",
         "kubectl": "Run kubectl against a cluster.",
         "kubeconfig": "Print an admin kubeconfig.",
+        "certificate": "List, renew and revoke certificates.",
         "image": "Load images into a cluster.",
         "fork": "Try a change or an upgrade on a copy of a cluster.",
         "why": "Say why a pod is where it is, or what stops a connection.",

@@ -105,6 +105,11 @@ class HttpClient:
             identity.load_into(self._tls)
             self.pool.close()
 
+    def trust(self, authority: bytes) -> None:
+        """New connections believe this authority (PEM), too."""
+        if self._tls:
+            self._tls.load_verify_locations(cadata=authority.decode())
+
     async def close(self) -> None:
         self.pool.close()
 

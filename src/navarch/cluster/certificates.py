@@ -7,36 +7,63 @@ from __future__ import annotations
 
 import datetime
 import ipaddress
+import time
 from collections.abc import Sequence
 from typing import Any
 
+from navarch.machinery.authorities import with_renewed
+from navarch.machinery.deny_list import BACKDATE_SECONDS
+
 CA_YEARS, YEARS = 10, 1
+YEAR_SECONDS = 365 * 86400
 
 
 class Authority:
     """A certificate authority: its certificate and its key, both also as PEM."""
 
-    def __init__(self, pem: bytes, key_pem: bytes) -> None:
-        """From what was kept of it. Raises ValueError for what is neither certificate nor key."""
+    def __init__(self, pem: bytes, key_pem: bytes, now: float | None = None) -> None:
+        """From what was kept of it; `now` is the time where it is not the machine's. Raises ValueError for what is neither certificate nor key."""
         from cryptography import x509
         from cryptography.hazmat.primitives.serialization import load_pem_private_key
 
+        self._now = now
         self.pem = pem
         self.key_pem = key_pem
         self._certificate: Any = x509.load_pem_x509_certificate(pem)
         self._key: Any = load_pem_private_key(key_pem, None)
 
     @classmethod
-    def new(cls, common_name: str) -> Authority:
+    def new(cls, common_name: str, now: float | None = None, years: int = CA_YEARS) -> Authority:
         from cryptography import x509
 
         key, key_pem = _new_key()
         name = _name(common_name, ())
-        builder = _builder(name, name, key.public_key(), CA_YEARS)
+        builder = _builder(name, name, key.public_key(), years, now)
         builder = builder.add_extension(x509.BasicConstraints(ca=True, path_length=None), critical=True)
         builder = builder.add_extension(_usage(sign=True), critical=True)
         builder = builder.add_extension(x509.SubjectKeyIdentifier.from_public_key(key.public_key()), critical=False)
-        return cls(_sign(builder, key), key_pem)
+        return cls(_sign(builder, key), key_pem, now)
+
+    def renewed(self, forced: bool = False) -> Authority:
+        """Returns the authority with a new certificate, where half its life is over and it is its own issuer; else itself.
+
+        Only the end and the serial number change, so either certificate vouches for all that was and will be issued."""
+        from cryptography import x509
+
+        old, now = self._certificate, self._now or time.time()
+        is_due = old.not_valid_after_utc.timestamp() - now < CA_YEARS * YEAR_SECONDS / 2
+        if old.issuer != old.subject or not (is_due or forced):
+            return self
+        builder = x509.CertificateBuilder(
+            issuer_name=old.subject,
+            subject_name=old.subject,
+            public_key=old.public_key(),
+            serial_number=x509.random_serial_number(),
+            extensions=[each for each in old.extensions if each.oid != x509.OID_AUTHORITY_KEY_IDENTIFIER],
+        )
+        ends = max(_moment(now + CA_YEARS * YEAR_SECONDS), old.not_valid_after_utc + datetime.timedelta(seconds=1))
+        pem = _sign(builder.not_valid_before(old.not_valid_before_utc).not_valid_after(ends), self._key)
+        return Authority(with_renewed(self.pem, pem), self.key_pem, self._now)
 
     def server(
         self, common_name: str, names: Sequence[str], addresses: Sequence[str], organization: str = ""
@@ -66,7 +93,7 @@ class Authority:
         from cryptography import x509
 
         key, pem = _new_key()
-        builder = _builder(subject, self._certificate.subject, key.public_key(), YEARS)
+        builder = _builder(subject, self._certificate.subject, key.public_key(), YEARS, self._now)
         builder = builder.add_extension(x509.BasicConstraints(ca=False, path_length=None), critical=True)
         builder = builder.add_extension(_usage(sign=False), critical=True)
         builder = builder.add_extension(x509.ExtendedKeyUsage(purposes), critical=False)
@@ -99,19 +126,23 @@ def _name(common_name: str, organizations: Sequence[str]) -> Any:
     return x509.Name([*attributes, x509.NameAttribute(NameOID.COMMON_NAME, common_name)])
 
 
-def _builder(subject: Any, issuer: Any, key: Any, years: int) -> Any:
+def _builder(subject: Any, issuer: Any, key: Any, years: int, now: float | None) -> Any:
     from cryptography import x509
 
-    now = datetime.datetime.now(datetime.UTC)
+    now = now or time.time()
     return (
         x509.CertificateBuilder()
         .subject_name(subject)
         .issuer_name(issuer)
         .public_key(key)
         .serial_number(x509.random_serial_number())
-        .not_valid_before(now - datetime.timedelta(minutes=5))
-        .not_valid_after(now + datetime.timedelta(days=365 * years))
+        .not_valid_before(_moment(now - BACKDATE_SECONDS))
+        .not_valid_after(_moment(now + years * YEAR_SECONDS))
     )
+
+
+def _moment(seconds: float) -> datetime.datetime:
+    return datetime.datetime.fromtimestamp(seconds, datetime.UTC)
 
 
 def _usage(*, sign: bool) -> Any:

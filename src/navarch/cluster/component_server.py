@@ -84,10 +84,17 @@ def add_build(metrics: Metrics) -> None:
 class ComponentServer:
     """Serves a component's health to anybody, and its metrics to whom the API server lets read them."""
 
-    def __init__(self, component: Component, client: Client, world: World, client_ca: bytes) -> None:
+    def __init__(
+        self,
+        component: Component,
+        client: Client,
+        world: World,
+        client_ca: bytes,
+        is_revoked: Callable[[bytes], bool] = lambda der: False,
+    ) -> None:
         """`client` reviews visitors."""
         self._component = component
-        self._access = Access("", client_ca, client, world)
+        self._access = Access("", client_ca, client, world, is_revoked)
         self._server: Server | None = None
 
     async def start(self, serving: Serving) -> None:

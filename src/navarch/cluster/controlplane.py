@@ -141,7 +141,9 @@ class ControlPlane:
         for component, serving in ((self._manager, manager), (self._scheduling, scheduler)):
             user = User(f"system:{component.name}", groups=("system:authenticated",))
             reviewer = HttpClient("", transport=InProcessTransport(self._server.handle_as, user))
-            self._servers.append(ComponentServer(component, reviewer, self._server.world, client_ca))
+            self._servers.append(
+                ComponentServer(component, reviewer, self._server.world, client_ca, self._server.is_revoked)
+            )
             await self._servers[-1].start(serving)
 
     def client_for(self, user: str) -> Client:

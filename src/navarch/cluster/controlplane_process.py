@@ -18,7 +18,7 @@ from navarch.api import features
 from navarch.apiserver.config import ApiServerConfig
 from navarch.apiserver.outbound.reverse_proxy import KubeletAccess
 from navarch.apiserver.server import ApiServer
-from navarch.cluster import hardening, listen_address, pki, state, twin
+from navarch.cluster import hardening, kubeconfig, listen_address, pki, rotation, state, twin
 from navarch.cluster.addons import classes, objects
 from navarch.cluster.apiserver_files import AccessFiles, with_front_proxy
 from navarch.cluster.component_server import Serving
@@ -57,6 +57,7 @@ def server_config(config: ClusterConfig, paths: pki.Paths, number: int = 1) -> A
         free_node_ports=config.free_node_ports,
         advertise_port=config.api_port,
         client_ca_pem=paths.ca_cert.read_bytes(),
+        authority_files=(paths.ca_cert, paths.front_proxy_ca.cert),
         kubelets=KubeletAccess(certificate=paths.kubelet_client.cert, key=paths.kubelet_client.key, ca=paths.ca_cert),
         history=history.in_folder(config.plane_folder(number), config.history_seconds, config.history_megabytes),
         token_key_pem=paths.sa_key.read_bytes(),
@@ -64,6 +65,14 @@ def server_config(config: ClusterConfig, paths: pki.Paths, number: int = 1) -> A
     files = AccessFiles.at(config.layout.state, config.plane_folder(number) / "logs")
     server = with_front_proxy(files.applied(server), paths)
     return hardening.hardened(server, files) if config.spec.hardened else server
+
+
+async def rotate(config: ClusterConfig, server: ApiServer, plane: ControlPlane) -> None:
+    """Renews the certificates that are due. Servers follow the files; controllers are told. Raises OSError and ValueError."""
+    await asyncio.to_thread(rotation.renew, config, pki.Renewal(now=server.world.now()))
+    server.publish_authorities()
+    if plane.controllers:
+        plane.controllers.use_authority(pki.paths(config).ca_cert.read_text())
 
 
 class ControlPlaneProcess:
@@ -105,7 +114,7 @@ class ControlPlaneProcess:
     async def _serve(self, api: ApiProcess, plane: ControlPlane) -> None:
         config, number = self._config, self._number
         async with asyncio.TaskGroup() as tasks:
-            tasks.create_task(self._keep_fresh(api))
+            tasks.create_task(self._keep_fresh(api, plane))
             if config.is_balanced:
                 tasks.create_task(twin.run(api, config, number))
             await lead(api.server, api.store, lambda: self._lead(api, plane), identity=config.plane_name(number))
@@ -129,15 +138,17 @@ class ControlPlaneProcess:
             tasks.create_task(classes.give_gateway_class(api.server.system, self._world))
             tasks.create_task(self._run_ingress(plane))
 
-    async def _keep_fresh(self, api: ApiProcess) -> None:
+    async def _keep_fresh(self, api: ApiProcess, plane: ControlPlane) -> None:
         node = self._config.nodes[0]
+        with contextlib.suppress(OSError, ValueError):  # the start may have renewed it; the next round says what fails
+            await asyncio.to_thread(kubeconfig.renew_copies, self._config, pki.admin_kubeconfig(self._config))
         while True:
             renumbered = renumbering.wait(node, await asyncio.to_thread(node.addresses), self._world)
             with contextlib.suppress(TimeoutError):
                 await done_before(self._hangup, asyncio.wait_for(renumbered, REFRESH_SECONDS))
             self._hangup.clear()
             try:
-                await self._refresh(api)
+                await self._refresh(api, plane)
             except (OSError, ValueError) as error:
                 log.error("certificates and addresses stay as they are: %s", error)
 
@@ -191,12 +202,12 @@ class ControlPlaneProcess:
         except Exception:  # the API server must stay, or nobody could take away the cause
             log.exception("Ingresses and Gateways are not served")
 
-    async def _refresh(self, api: ApiProcess) -> None:
+    async def _refresh(self, api: ApiProcess, plane: ControlPlane) -> None:
         kept = state.load(self._config.layout)
         if kept is None:
             return
         config = replace(self._config, bind_address=kept.bind_address, api_names=kept.api_names)
-        await asyncio.to_thread(pki.ensure, kept)
+        await rotate(kept, api.server, plane)
         self._names = pki.names_in(self._paths.apiserver.cert)
         if config.bind_address != self._config.bind_address:
             await api.listener.move(listen_address.addresses(config))

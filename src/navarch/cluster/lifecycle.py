@@ -147,7 +147,9 @@ def up(config: ClusterConfig, progress: Progress, through: Sequence[str] = ()) -
         api.request("PATCH", f"/api/v1/nodes/{config.node_name}", {"metadata": {"labels": {CONTROL_PLANE_ROLE: ""}}})
     load_images(nodes, progress)
     with progress.step("kubeconfig") as step:
-        path = kubeconfig.add_to_user_file(config, pki.admin_kubeconfig(config))
+        admin = pki.admin_kubeconfig(config)
+        path = kubeconfig.add_to_user_file(config, admin)
+        kubeconfig.remember_copy(config, path, admin)
         step.notes.append(f"context {kubeconfig.context_name(config)} in {path}")
 
 

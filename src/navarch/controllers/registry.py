@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
-from typing import Any, Protocol
+from typing import Any, Protocol, runtime_checkable
 
 from navarch.api import releases
 from navarch.api.features import NONE, WORKLOADS, Features
@@ -171,6 +171,13 @@ def account_user(account: str) -> str:
     return account if account.startswith("system:") else f"system:serviceaccount:kube-system:{account}"
 
 
+@runtime_checkable
+class UsesAuthority(Protocol):
+    """A controller that publishes the certificate of the cluster's authority, or signs in its name."""
+
+    def use_authority(self, ca: str) -> None: ...
+
+
 class Running:
     """The running controllers."""
 
@@ -185,6 +192,13 @@ class Running:
     def idle(self) -> bool:
         """No key waits or is worked on (those that wait for a time to come do not count)."""
         return self.collector.queue.idle and all(loop.queue.idle for loop in self.loops.values())
+
+    def use_authority(self, ca: str) -> None:
+        """Tells the controllers the authority's certificate, which may have been renewed."""
+        for loop in self.loops.values():
+            if isinstance(loop.controller, UsesAuthority):
+                loop.controller.use_authority(ca)
+                loop.resync()
 
     def why(self, controller: str, key: Key) -> Why | None:
         """The reasons of a controller's last decision about a key."""

@@ -71,6 +71,9 @@ class RootCaPublisher(_PerNamespace):
 
     def __init__(self, ca: str) -> None:
         super().__init__(CONFIG_MAPS, CA_NAME)
+        self.use_authority(ca)
+
+    def use_authority(self, ca: str) -> None:
         self._data = {"ca.crt": ca}
 
     def reconcile(self, observed: Observed, now: float) -> Plan:

@@ -51,6 +51,9 @@ class TokensController:
             Watch(SERVICE_ACCOUNTS, _account_keys, {LISTED: _listed_index}),
         )
 
+    def use_authority(self, ca: str) -> None:
+        self._ca = _encoded(ca)
+
     def observe(self, key: Key, caches: Caches) -> Observed | None:
         secret = caches[SECRETS].get(key.namespace, key.name)
         if secret is None:

@@ -76,7 +76,7 @@ class ControllerLoop(Generic[T]):
         self.name = controller.name
         self.queue: WorkQueue[Key] = WorkQueue(world, backoff_last)
         self.metrics = Metrics()
-        self._controller = controller
+        self.controller = controller
         self._world = world
         self._concurrency = concurrency
         self._recorder = Recorder(client, world, getattr(controller, "event_source", controller.name))
@@ -106,7 +106,7 @@ class ControllerLoop(Generic[T]):
         """Waits until every cache is filled, then reconciles. The informers are started by whoever owns them."""
         await asyncio.gather(*(asyncio.shield(informer.synced) for informer in self._informers.values()))
         self._unsubscribe = [
-            self._informers[watch.resource].add_handler(self._handler(watch)) for watch in self._controller.watches
+            self._informers[watch.resource].add_handler(self._handler(watch)) for watch in self.controller.watches
         ]
         loop = asyncio.get_running_loop()
         self._workers = [loop.create_task(self._work(), name=self.name) for _ in range(self._concurrency)]
@@ -121,6 +121,13 @@ class ControllerLoop(Generic[T]):
             with suppress(asyncio.CancelledError):
                 await worker
         await self._recorder.stop()
+
+    def resync(self) -> None:
+        """Looks at everything again, as at the start."""
+        for watch in self.controller.watches:
+            handle = self._handler(watch)
+            for obj in self._informers[watch.resource].list():
+                handle(None, obj)
 
     def why(self, key: Key) -> Why | None:
         """The reasons of the last plan for the key."""
@@ -187,10 +194,10 @@ class ControllerLoop(Generic[T]):
         return outcome
 
     def _observe(self, key: Key) -> T | None:
-        return self._controller.observe(key, self._caches)
+        return self.controller.observe(key, self._caches)
 
     def _decide(self, observed: T, now: float) -> Plan:
-        return self._controller.reconcile(observed, now)
+        return self.controller.reconcile(observed, now)
 
     async def _execute(self, observed: T, plan: Plan, now: float) -> Outcome:
         tell = self._failed_plan

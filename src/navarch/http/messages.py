@@ -10,6 +10,10 @@ from dataclasses import dataclass
 from typing import Any, Protocol, TypeAlias
 from urllib.parse import parse_qs, unquote
 
+REVOKED = "revoked"
+"""Where an authenticator leaves, in a connection's cache, a function that says whether the peer's certificate is revoked by now.
+The server asks it every second, and breaks off what is under way."""
+
 
 class Connection(Protocol):
     """The connection a request came on: its transport security and a place for per-connection caches."""

@@ -13,7 +13,7 @@ from dataclasses import dataclass
 from email.utils import formatdate
 
 from navarch.http.connection import HttpConnection
-from navarch.http.messages import Connection, Handler, Request, Response
+from navarch.http.messages import REVOKED, Connection, Handler, Request, Response
 from navarch.http.tls import ServerContexts, TlsConfig
 
 log = logging.getLogger(__name__)
@@ -153,10 +153,12 @@ class Server:
         return self._date[1]
 
     def _sweep(self) -> None:
-        """Ends connections that are past a deadline."""
+        """Ends connections that are past a deadline, or busy for somebody whose certificate is revoked."""
         now = time.monotonic()
         for connection in [c for c in self.connections if c.deadline < now]:
             connection.expire()
+        for connection in [c for c in self.connections if c.busy and REVOKED in c.cache and c.cache[REVOKED]()]:
+            connection.abort()
         self._sweeper = asyncio.get_running_loop().call_later(SWEEP_SECONDS, self._sweep)
 
     async def close(self, grace: float = 5.0) -> None:

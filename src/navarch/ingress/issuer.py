@@ -32,15 +32,17 @@ class Authority(Protocol):
     pem: bytes
     key_pem: bytes
 
+    def renewed(self) -> Authority: ...
+
     def server(self, common_name: str, names: Sequence[str], addresses: Sequence[str]) -> tuple[bytes, bytes]: ...
 
 
 class Authorities(Protocol):
     """Loads an authority, or makes one: the class `Authority` of `cluster/certificates.py`."""
 
-    def __call__(self, pem: bytes, key_pem: bytes) -> Authority: ...
+    def __call__(self, pem: bytes, key_pem: bytes, now: float) -> Authority: ...
 
-    def new(self, common_name: str) -> Authority: ...
+    def new(self, common_name: str, now: float) -> Authority: ...
 
 
 def wanted(obj: Obj) -> dict[Key, set[str]]:
@@ -74,6 +76,8 @@ class Observed(NamedTuple):
     published: Obj | None
     fresh: Obj | None = None
     """The data of a new Secret, where one is due: the authority's if there is none yet."""
+    renewed_authority: str = ""
+    """The authority's next certificate, where that is due."""
 
     def refusal(self) -> str:
         if self.secret and ISSUED not in labels_of(self.secret):
@@ -108,10 +112,14 @@ class Issuer:
         if observed.refusal():
             return observed
         if observed.authority is None:
-            authority = self._authorities.new(AUTHORITY.name)
+            authority = self._authorities.new(AUTHORITY.name, now)
             chain, key = authority.pem, authority.key_pem
         else:
-            authority = self._authorities(_field(observed.authority, "tls.crt"), _field(observed.authority, "tls.key"))
+            authority = self._authorities(
+                _field(observed.authority, "tls.crt"), _field(observed.authority, "tls.key"), now
+            )
+            if (pem := authority.renewed().pem) != authority.pem:
+                return observed._replace(renewed_authority=base64.b64encode(pem).decode())
             if observed.secret and _is_good(observed.secret, observed.names, authority, now):
                 return observed
             chain, key = authority.server("navarch-ingress", observed.names, ())
@@ -124,6 +132,9 @@ class Issuer:
         secret = {"type": "kubernetes.io/tls", "data": observed.fresh}
         if observed.authority is None:
             return Plan([Create(SECRETS, _named(AUTHORITY) | secret, exists_ok=True)])
+        if pem := observed.renewed_authority:
+            data = observed.authority["data"] | {"tls.crt": pem, "ca.crt": pem}
+            return Plan([Update(SECRETS, observed.authority | {"data": data})])
         actions: list[Action] = []
         if observed.fresh and observed.secret:
             actions.append(Update(SECRETS, observed.secret | {"data": observed.fresh}))

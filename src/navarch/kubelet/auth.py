@@ -5,13 +5,14 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Awaitable, Callable
+from functools import partial
 from hashlib import sha256
 from typing import Any, NamedTuple
 from weakref import WeakValueDictionary
 
 from navarch.client.interface import Client, Resource
 from navarch.client.resources import TOKEN_REVIEWS
-from navarch.http.messages import Request
+from navarch.http.messages import REVOKED, Request
 from navarch.machinery import errors
 from navarch.machinery.clock import World
 from navarch.machinery.errors import StatusError
@@ -38,7 +39,15 @@ ANONYMOUS = Visitor("system:anonymous", ("system:unauthenticated",))
 
 
 class Access:
-    def __init__(self, node: str, ca_pem: bytes, client: Client, world: World) -> None:
+    def __init__(
+        self,
+        node: str,
+        ca_pem: bytes,
+        client: Client,
+        world: World,
+        is_revoked: Callable[[bytes], bool] = lambda der: False,
+    ) -> None:
+        self._is_revoked = is_revoked
         self._node = node
         self._pem = ca_pem
         self._client = client
@@ -83,14 +92,17 @@ class Access:
         return self._by_certificate(request) or await self._by_token(request)
 
     def _by_certificate(self, request: Request) -> Visitor | None:
-        connection = request.connection
-        if "visitor" not in connection.cache:
-            connection.cache["visitor"] = self._judge(connection.peer_certificate)
-        return connection.cache["visitor"]
-
-    def _judge(self, der: bytes | None) -> Visitor | None:
+        connection, der = request.connection, request.connection.peer_certificate
         if der is None:
             return None
+        if "visitor" not in connection.cache:
+            connection.cache["visitor"] = self._judge(der)
+        if connection.cache["visitor"] is None or self._is_revoked(der):
+            return None
+        connection.cache[REVOKED] = partial(self._is_revoked, der)
+        return connection.cache["visitor"]
+
+    def _judge(self, der: bytes) -> Visitor | None:
         from datetime import UTC, datetime
 
         from cryptography import x509
@@ -105,7 +117,7 @@ class Access:
             usage = certificate.extensions.get_extension_for_class(x509.ExtendedKeyUsage).value
         except (ValueError, TypeError, InvalidSignature, x509.ExtensionNotFound):
             return None
-        now = datetime.now(UTC)
+        now = datetime.fromtimestamp(self._world.now(), UTC)
         current = certificate.not_valid_before_utc <= now <= certificate.not_valid_after_utc
         if not current or ExtendedKeyUsageOID.CLIENT_AUTH not in usage:
             return None

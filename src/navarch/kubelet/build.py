@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -79,6 +79,7 @@ def build(
     ca_pem: bytes,
     shown: Path | None = None,
     renewed: Sequence[CertificateManager] = (),
+    is_revoked: Callable[[bytes], bool] = lambda der: False,
 ) -> KubeletAgent:
     """Returns a kubelet for the container runtime at `socket`. `serving` None: its own server does not listen. `ca_pem` signs
     the certificates of that server's visitors. `shown` is the certificate that `client` shows, and `renewed` keep both fresh."""
@@ -105,7 +106,7 @@ def build(
     server = KubeletServer(
         kubelet,
         cri,
-        Access(config.node_name, ca_pem, client, world),
+        Access(config.node_name, ca_pem, client, world, is_revoked),
         Stats(config.cgroups),
         world,
         config.log_file,

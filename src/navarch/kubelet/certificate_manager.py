@@ -29,7 +29,7 @@ from navarch.machinery.types import Obj
 log = logging.getLogger(__name__)
 LIFE = 0.7
 """The part of a certificate's life after which it is renewed: the earliest that upstream chooses."""
-LOOK_SECONDS, RETRY_SECONDS = 60.0, 60.0
+LOOK_SECONDS, RETRY_SECONDS = 5.0, 60.0
 ANSWER_TRIES = 900
 """So often a request is looked at, after pauses that grow to a second."""
 

@@ -41,6 +41,7 @@ from navarch.node.identity import IdentityFiles
 from navarch.node.layout import MachineLayout
 from navarch.node.membership import MembershipController
 from navarch.node.node_paths import CONTAINER_LOGS, KUBELET, POD_LOGS
+from navarch.node.trust import Trust
 from navarch.proxy.proxy import Proxy, ProxyConfig
 
 log = logging.getLogger(__name__)
@@ -152,6 +153,7 @@ class Node:
         files.write_kubeconfig(config.api_url, files.ca.read_bytes())
         self._client = client = HttpClient.from_kubeconfig(files.kubeconfig, "kubelet")
         self._informers = informers = InformerFactory(client, world)
+        self._trust = Trust(files.ca, client, informers)
         renewed = (
             CertificateManager(files.client, config.name, client, world, use=client.identify),
             CertificateManager(files.serving, config.name, client, world, addresses=node_ips),
@@ -160,7 +162,15 @@ class Node:
         settings = replace(kubelet_config(config, node_ips), secure_sandbox=policies.admit)
         serving = TlsConfig(certificate=files.serving, key=files.serving)
         self.kubelet = build(
-            settings, layout.containerd_socket, client, world, serving, files.ca.read_bytes(), files.client, renewed
+            settings,
+            layout.containerd_socket,
+            client,
+            world,
+            serving,
+            files.ca.read_bytes(),
+            files.client,
+            renewed,
+            self._trust.is_revoked,
         )
         self.kubelet.cri.measures.metrics.include(policies.metrics)
         self._network = PodNetwork(config.network(node_ips), client, informers, world)
@@ -198,6 +208,7 @@ class Node:
         await asyncio.gather(self._start_runtime(), api, self._serve_dns_if_late(api))
         self._tasks.append(asyncio.create_task(self._tidy()))
         self._informers.start()
+        await self._trust.wait_synced()
         await asyncio.gather(*(part.start() for part in self._parts))
         await self._membership.start()
         if process := Process.of(os.getpid()):

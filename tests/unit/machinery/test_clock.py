@@ -14,7 +14,6 @@ TOLD_BY_OTHERS = {
     "apiserver/auth/oidc.py": "exp of a token",
     "apiserver/auth/x509.py": "validity of a certificate",
     "apiserver/registry/components.py": "renewTime of a lease that another process holds",
-    "cluster/pki.py": "validity of a certificate",
     "kubelet/certificate_manager.py": "validity of a certificate",
     "kubelet/metrics.py": "validity of a certificate",
     "apiserver/registry/certificates.py": "when a certificate's life begins, as its signer says",

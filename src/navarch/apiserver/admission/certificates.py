@@ -13,10 +13,12 @@ from navarch.apiserver.admission.chain import BasePlugin, refuse
 from navarch.apiserver.admission.interface import AdmissionRequest
 from navarch.apiserver.auth.interface import Attributes, Decision
 from navarch.apiserver.request import User
-from navarch.machinery.types import GroupResource, Obj
+from navarch.machinery.deny_list import DENY_LIST
+from navarch.machinery.types import GroupResource, Obj, key_of
 
 REQUESTS = GroupResource(GROUP, "certificatesigningrequests")
 TRUST_BUNDLES = GroupResource(GROUP, "clustertrustbundles")
+CONFIG_MAPS = GroupResource("", "configmaps")
 MASTERS = "system:masters"
 Authorize = Callable[[Attributes], Decision]
 
@@ -111,3 +113,25 @@ class CertificateSubjectRestriction(BasePlugin):
             raise refuse(request, f"failed to parse CSR: {error}") from None
         if MASTERS in groups:
             raise refuse(request, f"use of {requests.CLIENT} signer with system:masters group is not allowed")
+
+
+class DenyListProtection(BasePlugin):
+    """Lets only those change the deny-list who may do everything: with it one can lock anybody out. It is our own, and always on."""
+
+    name = "DenyListProtection"
+
+    def __init__(self, authorize: Authorize) -> None:
+        self._authorize = authorize
+
+    def matches(self, request: AdmissionRequest) -> bool:
+        return request.resource == CONFIG_MAPS
+
+    def handles(self, request: AdmissionRequest) -> bool:
+        return request.namespace == DENY_LIST.namespace
+
+    async def validate(self, request: AdmissionRequest) -> None:
+        obj = request.old or request.object
+        if (key_of(obj).name if obj else request.name) != DENY_LIST.name:
+            return
+        if not self._authorize(Attributes(request.user, "*", True, "", "*", "*", "*")).allowed:
+            raise refuse(request, "only the cluster's administrators may change which certificates are revoked")

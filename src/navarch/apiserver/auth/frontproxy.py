@@ -6,8 +6,9 @@ so, too.
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Callable, Collection, Sequence
 from dataclasses import replace
+from pathlib import Path
 from urllib.parse import unquote
 
 from navarch.apiserver.auth.x509 import AUTHENTICATED, ClientCertificates
@@ -22,8 +23,15 @@ CACHE_KEY = "frontproxy.verdict"
 class FrontProxy:
     """The authenticator of X-Remote-* headers. `names` are the common names a proxy may have; empty: any."""
 
-    def __init__(self, ca_pem: bytes, names: Collection[str], world: World) -> None:
-        self._certificates = ClientCertificates(ca_pem, world, CACHE_KEY)
+    def __init__(
+        self,
+        ca_pem: bytes,
+        names: Collection[str],
+        world: World,
+        is_revoked: Callable[[bytes], bool] = lambda der: False,
+        renewed_in: Sequence[Path] = (),
+    ) -> None:
+        self._certificates = ClientCertificates(ca_pem, world, CACHE_KEY, is_revoked=is_revoked, renewed_in=renewed_in)
         self._names = frozenset(names)
 
     def authenticate(self, request: Request) -> User | None:

@@ -6,12 +6,18 @@ TLS takes any certificate whose key the client holds; here it is judged (upstrea
 from __future__ import annotations
 
 import hashlib
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
+from contextlib import suppress
 from dataclasses import dataclass
+from functools import partial
+from pathlib import Path
 from typing import TYPE_CHECKING
 
 from navarch.apiserver.request import Request, User
+from navarch.host.files import WatchedFiles
+from navarch.http.messages import REVOKED
 from navarch.machinery import errors
+from navarch.machinery.authorities import with_renewed
 from navarch.machinery.clock import World
 
 if TYPE_CHECKING:
@@ -47,17 +53,22 @@ class ClientCertificates:
         world: World,
         cache_key: str = CACHE_KEY,
         seen: Callable[[float], None] = lambda left: None,
+        is_revoked: Callable[[bytes], bool] = lambda der: False,
+        renewed_in: Sequence[Path] = (),
     ) -> None:
-        """`seen` is told, for each connection, for how many seconds its certificate still holds."""
+        """`seen` is told, for each connection, for how many seconds its certificate still holds. `renewed_in` are files in
+        which later certificates of the authorities appear."""
+        self._is_revoked = is_revoked
+        self._pem, self._renewed_in, self._renewals = ca_pem, renewed_in, WatchedFiles(*renewed_in)
         self._seen = seen
         self._world = world
         self._cache_key = cache_key
-        self._authorities = _authorities(ca_pem)
+        self._authorities = _authorities(current_authorities(ca_pem, renewed_in))
         self._judged: dict[bytes, Verdict] = {}
         """By certificate (DER), newest last: clients open many connections with the same one."""
 
     def authenticate(self, request: Request) -> User | None:
-        """Judges once for each connection; only the clock is looked at again. Raises 401."""
+        """Judges once for each connection; only the clock and the deny-list are looked at again. Raises 401."""
         connection = request.connection
         if connection.peer_certificate is None:
             return None
@@ -65,11 +76,16 @@ class ClientCertificates:
         if verdict is None:
             verdict = connection.cache[self._cache_key] = self._verdict(connection.peer_certificate)
             self._seen(verdict.end - self._world.now())
-        if not verdict.start <= self._world.now() <= verdict.end:
+        if not verdict.start <= self._world.now() <= verdict.end or self._is_revoked(connection.peer_certificate):
             raise errors.unauthorized()
+        if REVOKED not in connection.cache:
+            connection.cache[REVOKED] = partial(self._is_revoked, connection.peer_certificate)
         return verdict.user
 
     def _verdict(self, der: bytes) -> Verdict:
+        if self._renewals.changed():
+            self._authorities = _authorities(current_authorities(self._pem, self._renewed_in))
+            self._judged.clear()
         known = self._judged.get(der)
         if known is None:
             try:
@@ -117,6 +133,14 @@ class ClientCertificates:
                     continue
                 return authority
         raise BadCertificate("certificate signed by unknown authority")
+
+
+def current_authorities(pem: bytes, renewed_in: Sequence[Path]) -> bytes:
+    """Returns a bundle with the later certificates of its authorities that these files have."""
+    for file in renewed_in:
+        with suppress(OSError):
+            pem = with_renewed(pem, file.read_bytes())
+    return pem
 
 
 def _authorities(pem: bytes) -> list[Certificate]:

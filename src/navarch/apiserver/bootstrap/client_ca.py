@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import orjson
 
+from navarch.apiserver.auth.x509 import current_authorities
 from navarch.apiserver.config import ApiServerConfig
 from navarch.apiserver.core import Core
 from navarch.client.interface import Client
@@ -21,10 +22,11 @@ def data(config: ApiServerConfig) -> dict[str, str]:
     """The map's data; empty where nobody is believed."""
     found: dict[str, str] = {}
     if config.client_ca_pem:
-        found["client-ca-file"] = config.client_ca_pem.decode()
+        found["client-ca-file"] = current_authorities(config.client_ca_pem, config.authority_files).decode()
     authentication = config.authentication
     if authentication.front_proxy_ca_pem:
-        found["requestheader-client-ca-file"] = authentication.front_proxy_ca_pem.decode()
+        proxies = current_authorities(authentication.front_proxy_ca_pem, config.authority_files)
+        found["requestheader-client-ca-file"] = proxies.decode()
         found["requestheader-allowed-names"] = _listed(sorted(authentication.front_proxy_names))
         found["requestheader-username-headers"] = _listed(["X-Remote-User"])
         found["requestheader-uid-headers"] = _listed(["X-Remote-Uid"])

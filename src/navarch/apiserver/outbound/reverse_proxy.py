@@ -53,7 +53,7 @@ class Pools:
         self._reachable = reachable
         self._pools: OrderedDict[tuple[str, int, str], Pool] = OrderedDict()
         self._contexts: dict[str, ssl.SSLContext] = {}
-        self._renewed = WatchedFiles(*((kubelets.certificate, kubelets.key) if kubelets else ()))
+        self._renewed = WatchedFiles(*((kubelets.certificate, kubelets.key, kubelets.ca) if kubelets else ()))
 
     def get(self, host: str, port: int, trust: str) -> Pool:
         """`trust`: "kubelet" (mutual TLS), "any" (TLS, unverified: pods have no known authority) or "" (plain)."""

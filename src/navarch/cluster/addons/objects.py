@@ -23,10 +23,12 @@ from navarch.cluster.addons.definitions import built_in
 from navarch.cluster.pki import ADMINISTRATORS, KUBELET_CLIENT
 from navarch.dns import corefile
 from navarch.host import config_file
+from navarch.machinery.deny_list import DENY_LIST
 from navarch.machinery.errors import StatusError
 from navarch.machinery.types import Obj
 from navarch.node.identity import GROUP as NODES
 from navarch.node.spec import CONFIG_MAP, CONFIG_MAP_FIELD, ClusterSpec
+from navarch.node.trust import ROOT_CA
 
 log = logging.getLogger(__name__)
 
@@ -115,7 +117,8 @@ def kept(spec: ClusterSpec) -> Iterator[tuple[Resource, Obj]]:
         binding = {"roleRef": _reference("ClusterRole", role), "subjects": [_reference(kind, who)]}
         yield CLUSTER_ROLE_BINDINGS, {"metadata": {"name": name}, **binding}
     metadata = {"name": NODE_CONFIG, "namespace": CONFIG_MAP.namespace}
-    rule = _rule("", "configmaps") | {"resourceNames": [CONFIG_MAP.name, corefile.NAME, planes.CONFIG_MAP.name]}
+    names = [CONFIG_MAP.name, corefile.NAME, planes.CONFIG_MAP.name, DENY_LIST.name, ROOT_CA.name]
+    rule = _rule("", "configmaps") | {"resourceNames": names}
     readers = [_reference("Group", NODES), _reference("Group", JOINING_NODES)]
     yield ROLES, {"metadata": metadata, "rules": [rule]}
     yield ROLE_BINDINGS, {"metadata": metadata, "roleRef": _reference("Role", NODE_CONFIG), "subjects": readers}

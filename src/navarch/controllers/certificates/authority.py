@@ -10,8 +10,9 @@ from collections.abc import Collection, Mapping
 from typing import Any
 
 from navarch.api.certificates import requests
+from navarch.machinery.authorities import with_renewed
+from navarch.machinery.deny_list import BACKDATE_SECONDS
 
-BACKDATE_SECONDS = 300
 SHORT_SECONDS = 8 * 3600
 """Certificates that live shorter end when they ought to, not by the backdating earlier."""
 KEY_USAGES: Mapping[str, str] = {
@@ -50,6 +51,11 @@ class CertificateAuthority:
     def __init__(self, certificate: bytes, key: bytes) -> None:
         self._pem = certificate, key
         self._loaded: tuple[Any, Any] | None = None
+
+    def follow(self, offered: bytes) -> None:
+        """Takes the certificate, if it is this authority's renewed one."""
+        certificate, key = self._pem
+        self._pem, self._loaded = (with_renewed(certificate, offered), key), None
 
     @property
     def _own(self) -> tuple[Any, Any]:

@@ -64,6 +64,9 @@ class SigningController:
         self._authority = authority
         self.watches = (Watch(CERTIFICATE_REQUESTS, request_keys),)
 
+    def use_authority(self, ca: str) -> None:
+        self._authority.follow(ca.encode())
+
     def observe(self, key: Key, caches: Caches) -> Observed | None:
         found = caches[CERTIFICATE_REQUESTS].get("", key.name)
         if found is None or found["spec"].get("signerName") not in SIGNERS:

@@ -23,12 +23,15 @@ class TrustBundlePublisher:
     name = "kube-apiserver-serving-clustertrustbundle-publisher-controller"
 
     def __init__(self, ca: str) -> None:
-        prefix = SIGNER.replace("/", ":")
-        self._ca, self._name = ca, f"{prefix}:{hashlib.sha256(ca.encode()).hexdigest()[:24]}"
+        self.use_authority(ca)
         self.watches = (
             Watch(NAMESPACES, lambda old, new, caches: [Key("", SIGNER)] if _is_system(new) else ()),
             Watch(CLUSTER_TRUST_BUNDLES, _keys),
         )
+
+    def use_authority(self, ca: str) -> None:
+        prefix = SIGNER.replace("/", ":")
+        self._ca, self._name = ca, f"{prefix}:{hashlib.sha256(ca.encode()).hexdigest()[:24]}"
 
     def observe(self, key: Key, caches: Caches) -> Sequence[Obj] | None:
         return [bundle for bundle in caches[CLUSTER_TRUST_BUNDLES].list() if _is_ours(bundle)]
