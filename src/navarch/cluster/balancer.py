@@ -94,7 +94,7 @@ class Balancer:
     def __init__(self, node: NodeConfig, config: ClusterConfig | None) -> None:
         self._node, self._config = node, config
         self._files = IdentityFiles(node.layout)
-        self._certificate = WatchedFiles(self._files.client)
+        self._certificate = WatchedFiles(self._files.client, self._files.ca)
         self._tls = ssl.create_default_context(cafile=self._files.ca)
         self._tls.load_cert_chain(self._files.client)
         self._kept = node.layout.state / "control-planes.json"
@@ -158,6 +158,7 @@ class Balancer:
             while True:
                 with suppress(OSError):
                     if self._certificate.changed():
+                        self._tls.load_verify_locations(self._files.ca)
                         self._tls.load_cert_chain(self._files.client)
                     if (await pool.request("GET", "/readyz", {}, timeout=SILENT_SECONDS)).status == 200:
                         self._heard(backend)
