@@ -14,7 +14,6 @@ from contextlib import AbstractContextManager
 from pathlib import Path
 
 from bench.report import Report, median, write_json
-
 from navarch.client.interface import Client, Resource
 from navarch.client.resources import CONFIG_MAPS, PODS
 from navarch.cluster import pki, state

@@ -79,7 +79,7 @@ def remove(config: ClusterConfig, name: str, force: bool, seconds: float, progre
         raise ClusterError(f"{name} runs the control plane; `navarch down` takes the whole cluster away")
     api, path = AdminApi.of(config), f"/api/v1/nodes/{name}"
     local = next((node for node in config.nodes if node.name == name), None)
-    known = local is None or name in api.nodes()
+    known = not (local or config.peer_address) or name in api.nodes()  # control planes outlive a deleted Node
     ready = known and not hindrance_of(api.get(path))
     if not (ready or local or force):
         raise ClusterError(

@@ -45,11 +45,12 @@ def remove(config: ClusterConfig, node_name: str) -> None:
 def leave(config: ClusterConfig, progress: Progress) -> None:
     """Takes this machine's control planes out while they still vote: of two machines, the other could not do it afterwards."""
     with progress.step("control planes taken out of the cluster", "the other machines") as step:
-        try:
+        with suppress(OSError):  # an entry that stays does no harm
             AdminApi.of(config).request("PATCH", planes.PATH, {"data": {config.node_name: None}}, timeout=5)
+        try:
             if config.has_own_etcd:
                 etcd_members.remove(config, config.node_name)
-        except (OSError, ClusterError):
+        except ClusterError:
             step.notes.append(
                 f"no answer; if others still list it, run there: navarch node remove {config.node_name} --force"
             )
