@@ -18,7 +18,7 @@ from navarch.client.http import HttpClient
 from navarch.client.resources import CONFIG_MAPS
 from navarch.machinery.errors import StatusError
 
-CLIENTS, SECONDS, READS = 6, 8.0, 5000
+CLIENTS, SECONDS, READS = 6, 8.0, 1000
 
 
 async def longest_wait(cluster: Cluster) -> float:
