@@ -24,6 +24,8 @@ from navarch.store.interface import KV
 
 HELM_RELEASE = "helm.sh/release.v1"
 RELEASE_BYTES = 32 << 20
+OWN_MANAGERS = ("addon-manager", "kube-apiserver", "kube-controller-manager", "kube-scheduler")
+"""They are upgraded with the cluster."""
 
 
 def upgraded(config: ClusterConfig, release: str) -> tuple[ClusterConfig, list[Finding]]:
@@ -69,7 +71,8 @@ class Rehearsal:
             return
         yield from self._of_object("object", name, obj)
         for entry in obj["metadata"].get("managedFields") or ():
-            yield from self._of_version("client", entry.get("manager", ""), entry.get("apiVersion", ""), obj["kind"])
+            if (manager := entry.get("manager", "")) not in OWN_MANAGERS:
+                yield from self._of_version("client", manager, entry.get("apiVersion", ""), obj["kind"])
         try:
             for source, manifest in _manifests(obj):
                 yield from self._of_object("manifest", source or name, manifest)
@@ -79,7 +82,7 @@ class Rehearsal:
     def _of_version(self, what: str, name: str, api_version: str, kind: str) -> Iterator[Finding]:
         """`kind` may be a plural. What others serve does not depend on the release."""
         if served := self._served.get((api_version, kind)):
-            if warning := served[1].deprecation:
+            if (warning := served[1].deprecation) and what != "object":  # it is for its writer to change
                 yield Finding(what, name, warning, breaks=False)
         elif api_version.rpartition("/")[0] in self._groups:
             yield Finding(what, name, f"{api_version} {kind} is not served")
