@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import argparse
 import asyncio
 import os
 import resource
@@ -13,7 +12,7 @@ from collections.abc import Callable
 from contextlib import AbstractContextManager
 from pathlib import Path
 
-from bench.report import Report, median, write_json
+from bench.report import Report, median
 from navarch.client.interface import Client, Resource
 from navarch.client.resources import CONFIG_MAPS, PODS
 from navarch.cluster import pki, state
@@ -27,6 +26,7 @@ from navarch.store.engines import open_store
 from navarch.testing import Cluster
 from navarch.testing.inprocess import api_server
 
+OBJECTS = 10_000
 Seconds = tuple[float, float]
 """On the clock, and of CPU."""
 
@@ -74,34 +74,22 @@ def commanding(config: ClusterConfig) -> Seconds:
         forks.remove(fork)
 
 
-def main() -> None:
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--objects", type=int, default=10_000)
-    parser.add_argument("--only", choices=["test", "command"])
-    parser.add_argument("--json", type=Path)
-    asked = parser.parse_args()
-    report = Report(f"Forks of {asked.objects:,} objects, medians", ["", "ms", "ms of CPU", "load"])
+def measure() -> None:
+    report = Report(f"Forks of {OBJECTS:,} objects, medians", ["", "ms", "ms of CPU", "load"])
     report.begin()
 
     def add(what: str, runs: list[Seconds]) -> None:
         report.add(what, *(1000 * median(list(column)) for column in zip(*runs, strict=True)), os.getloadavg()[0])
 
-    if asked.only != "command":
-        add("an empty Cluster()", [entering(Cluster) for _ in range(5)])
-        for what, kind in (("ConfigMaps", CONFIG_MAPS), ("bound pods", PODS)):
-            with Cluster() as cluster:
-                cluster.ask(create(cluster._thread.server.system, kind, asked.objects))
-                add(f"cluster.fork(), {what}", [entering(cluster.fork) for _ in range(5)])
-    if asked.only != "test":
-        with tempfile.TemporaryDirectory() as root:
-            os.environ["KUBECONFIG"] = f"{root}/kubeconfig"
-            config = ClusterConfig(layout=MachineLayout(state_root=Path(root, "state"), run_root=Path(root, "run")))
-            state.save(config)
-            pki.ensure_alone(config.pki)
-            asyncio.run(fill(config, asked.objects))
-            add("navarch fork, ConfigMaps", [commanding(config) for _ in range(3)])
-    write_json(asked.json, [report])
-
-
-if __name__ == "__main__":
-    main()
+    add("an empty Cluster()", [entering(Cluster) for _ in range(5)])
+    for what, kind in (("ConfigMaps", CONFIG_MAPS), ("bound pods", PODS)):
+        with Cluster() as cluster:
+            cluster.ask(create(cluster._thread.server.system, kind, OBJECTS))
+            add(f"cluster.fork(), {what}", [entering(cluster.fork) for _ in range(5)])
+    with tempfile.TemporaryDirectory() as root:
+        os.environ["KUBECONFIG"] = f"{root}/kubeconfig"
+        config = ClusterConfig(layout=MachineLayout(state_root=Path(root, "state"), run_root=Path(root, "run")))
+        state.save(config)
+        pki.ensure_alone(config.pki)
+        asyncio.run(fill(config, OBJECTS))
+        add("navarch fork, ConfigMaps", [commanding(config) for _ in range(3)])
