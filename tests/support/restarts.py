@@ -17,9 +17,10 @@ Failure = (StatusError, ConnectionError, OSError)
 
 
 class Server:
-    def __init__(self, directory: Path, namespace: int = 0) -> None:
+    def __init__(self, directory: Path, namespace: int = 0, options: tuple[str, ...] = ()) -> None:
         """`namespace`: a process in whose mount namespace it runs, and has its directory."""
         self.port = free_port()
+        self._options = options
         self._data = str(directory)
         self._within = ["nsenter", f"--mount=/proc/{namespace}/ns/mnt"] if namespace else []
         self.directory = Path(f"/proc/{namespace}/root{directory}") if namespace else directory
@@ -28,7 +29,7 @@ class Server:
         self.process: subprocess.Popen[bytes] | None = None
 
     async def start(self) -> None:
-        words = ["apiserver", "--secure-port", str(self.port), "--data-dir", self._data]
+        words = ["apiserver", "--secure-port", str(self.port), "--data-dir", self._data, *self._options]
         log = open(self.directory / "log", "ab")  # noqa: SIM115
         command = [*self._within, sys.executable, "-m", "navarch.cli.main", *words]
         self.process = subprocess.Popen(command, stdout=log, stderr=log)

@@ -1,0 +1,82 @@
+"""Writes through the etcd engine against bare etcd, and how soon they resume when a member fails."""
+
+from __future__ import annotations
+
+import asyncio
+import itertools
+import signal
+import tempfile
+import time
+from collections.abc import Awaitable, Callable
+from contextlib import suppress
+from dataclasses import replace
+from pathlib import Path
+
+import uvloop
+from bench.report import Report, median
+from tests.support.etcd import Etcd, etcd
+
+from navarch.machinery.clock import RealWorld
+from navarch.store.engines import open_store
+from navarch.store.etcd.client import EtcdClient
+from navarch.store.interface import UnavailableError, Write
+
+VALUE = bytes(2048)
+KEYS = (f"/bench/{number}" for number in itertools.count())
+
+
+async def answers(write: Callable[[], Awaitable[object]], writers: int, seconds: float) -> list[float]:
+    """Returns when each write was acknowledged."""
+    end, moments = time.monotonic() + seconds, list[float]()
+
+    async def writer() -> None:
+        while time.monotonic() < end:
+            with suppress(UnavailableError):
+                await write()
+                moments.append(time.monotonic())
+
+    await asyncio.gather(*(writer() for _ in range(writers)))
+    return moments
+
+
+async def rates(one: Etcd, writers: int) -> tuple[float, float]:
+    """Returns writes a second: bare puts that nobody watches, and commits of the engine."""
+    client = EtcdClient(one.address)
+    bare = await answers(lambda: client.call("Put", {"key": next(KEYS).encode(), "value": VALUE}), writers, 2)
+    await client.close()
+    store = await open_store(one.address, RealWorld())
+    ours = await answers(lambda: store.commit([Write(next(KEYS), VALUE, 0)]), writers, 2)
+    await store.close()
+    return len(bare) / 2, len(ours) / 2
+
+
+async def pause(three: Etcd, how: signal.Signals, victim: int, used: int) -> float:
+    """Returns the longest time without an acknowledged write. Members are counted from the leader."""
+    leader, members = await three.leader(), three.address.members
+    victim, used = (leader + victim) % 3, (leader + used) % 3
+    store = await open_store(replace(three.address, members=members[used:] + members[:used]), RealWorld())
+    asyncio.get_running_loop().call_later(1, three.processes[victim].send_signal, how)
+    moments = [*await answers(lambda: store.commit([Write(next(KEYS), b"x", 0)]), 32, 6), time.monotonic()]
+    await store.close()
+    three.kill(victim)
+    three.start(victim)
+    return max(later - earlier for earlier, later in itertools.pairwise(moments))
+
+
+async def report(folder: Path) -> None:
+    speed = Report("Writes of 2 KB a second, the median of three", ["writers", "bare", "engine", "ratio"])
+    speed.begin()
+    async with etcd(folder / "one") as one:
+        for writers in (1, 32):
+            bare, ours = map(median, zip(*[await rates(one, writers) for _ in range(3)], strict=True))
+            speed.add(str(writers), bare, ours, f"{ours / bare:.2f}")
+    pauses = Report("Seconds without a write, under 32 writers", ["member", "killed", "frozen"])
+    pauses.begin()
+    async with etcd(folder / "three", members=3) as three:
+        for name, victim, used in (("the leader, in use", 0, 0), ("the leader", 0, 1), ("a follower, in use", 1, 1)):
+            pauses.add(name, *[await pause(three, how, victim, used) for how in (signal.SIGKILL, signal.SIGSTOP)])
+
+
+def measure() -> None:
+    with tempfile.TemporaryDirectory() as folder:
+        uvloop.run(report(Path(folder)))
