@@ -21,8 +21,8 @@ CONNECT_SECONDS = 10.0
 KEEP_ALIVE = {"TCP_KEEPIDLE": 15, "TCP_KEEPINTVL": 15, "TCP_KEEPCNT": 3}
 """A peer that says nothing for so many seconds is asked whether it is there, so often and so many times. A watch that has
 nothing to tell would never notice that its server's machine is gone."""
-IDLE_LIMIT = 32
-"""Connections kept for later."""
+IDLE_LIMIT, IDLE_SECONDS = 32, 1.0
+"""Connections kept for later, and for how long: less than any server keeps them, since a write that meets a closing one fails."""
 OPEN_LIMIT = 256
 """Requests under way at once; more wait."""
 FRAMING = frozenset(("content-length", "transfer-encoding"))
@@ -70,7 +70,7 @@ class Channel(asyncio.Protocol):
         self._arrived = asyncio.Event()
         self._complete = False
         self._upgraded = False
-        self._bodiless = False
+        self._bodiless = self._keep_alive = False
         self._writable = asyncio.Event()
         self._writable.set()
 
@@ -134,6 +134,7 @@ class Channel(asyncio.Protocol):
 
     def on_headers_complete(self) -> None:
         self._headers, self._fields = {name: ", ".join(values) for name, values in self._fields.items()}, {}
+        self._keep_alive = bool(self._parser.should_keep_alive())  # it forgets when the answer ends
         if self._parser.get_status_code() == 101:
             self._upgraded = True
         if self._parser.get_status_code() >= 101:
@@ -211,8 +212,11 @@ class Channel(asyncio.Protocol):
     @property
     def reusable(self) -> bool:
         """The parser does not know of answers without the body that their headers tell of."""
-        keep = self._parser is not None and self._complete and not self._bodiless and self._parser.should_keep_alive()
-        return bool(keep) and not self.closed
+        return self._keep_alive and self._complete and not self._bodiless and not self.closed and not self._chunks
+
+    def rest(self) -> None:
+        """Takes no more bytes until the next request."""
+        self._parser = None
 
     def close(self) -> None:
         if self._transport:
@@ -232,6 +236,7 @@ class Stream:
         self.headers = headers
         self._channel = channel
         self._pool = pool
+        self._closed = False
 
     async def chunks(self) -> AsyncIterator[bytes]:
         while data := await self._channel.read():
@@ -241,7 +246,9 @@ class Stream:
         return await self._channel.read_all(self._pool.whole)
 
     def close(self) -> None:
-        self._pool.give_back(self._channel)
+        if not self._closed:
+            self._closed = True
+            self._pool.give_back(self._channel)
 
 
 class ChannelTunnel:
@@ -283,7 +290,7 @@ class Pool:
         self._reachable = reachable
         self._tls = tls
         self.server_name = (server_name or host) if tls else None
-        self._idle: list[Channel] = []
+        self._idle: dict[Channel, asyncio.TimerHandle] = {}
         self._room = asyncio.Semaphore(OPEN_LIMIT)
 
     async def request(
@@ -319,19 +326,24 @@ class Pool:
 
     def give_back(self, channel: Channel) -> None:
         if channel.reusable and len(self._idle) < IDLE_LIMIT:
-            self._idle.append(channel)
+            channel.rest()
+            self._idle[channel] = asyncio.get_running_loop().call_later(IDLE_SECONDS, self._drop, channel)
         else:
             channel.close()
 
     def close(self) -> None:
-        for channel in self._idle:
-            channel.close()
-        self._idle.clear()
+        for channel in list(self._idle):
+            self._drop(channel)
+
+    def _drop(self, channel: Channel) -> None:
+        self._idle.pop(channel).cancel()
+        channel.close()
 
     async def _open(self, method: str, path: str, headers: Headers, body: bytes) -> Stream:
         head = self._head(method, path, headers, body)
         while self._idle:
-            channel = self._idle.pop()
+            channel, expiry = self._idle.popitem()
+            expiry.cancel()
             if channel.closed:
                 continue
             try:

@@ -74,3 +74,22 @@ async def test_heads_have_no_body_whatever_they_say(pool: Pool) -> None:
         answer = await pool.request("HEAD", path, {}, timeout=5)
         assert answer.body == b""
     assert (await pool.request("GET", "/length", {}, timeout=5)).body == b"hello"
+
+
+async def test_a_connection_is_used_again_until_it_has_been_idle():
+    served: asyncio.Queue[int] = asyncio.Queue()
+
+    async def answer(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        count = 0
+        async for line in reader:
+            if line == b"\r\n":
+                count += 1
+                writer.write(b"HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok")
+        served.put_nowait(count)
+        writer.close()
+
+    async with await asyncio.start_server(answer, "127.0.0.1", 0) as server:
+        pool = Pool("127.0.0.1", server.sockets[0].getsockname()[1], None)
+        for _ in range(3):
+            assert (await pool.request("POST", "/", {})).body == b"ok"
+        assert await served.get() == 3
