@@ -10,11 +10,14 @@ from collections.abc import Callable, Generator
 from pathlib import Path
 
 import pytest
+import yaml
 from tests.support.harness import wait_for
 from tests.support.restarts import Server
 
 from navarch.client.http import HttpClient
 from navarch.client.resources import CONFIG_MAPS
+from navarch.cluster import lifecycle
+from navarch.cluster.adminapi import AdminApi
 from navarch.machinery.errors import StatusError
 
 NS = "default"
@@ -69,6 +72,8 @@ async def ride_out(server: Server, fail: Callable[[], None], heal: Callable[[], 
         with pytest.raises(StatusError):
             await client.raw("GET", check)
     assert made <= await names(client)
+    told = await asyncio.to_thread(lifecycle.served, AdminApi(yaml.safe_load(server.kubeconfig.read_text())))
+    assert "check its disk" in told["store"] or "free some space" in told["store"]
     heal()
     async with asyncio.timeout(30):
         while not await is_ready(client):

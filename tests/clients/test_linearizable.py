@@ -1,29 +1,33 @@
 """Clients write and read a few objects at once while the API server is killed again and again: one order explains it all.
 
-NAVARCH_KILLS=100 makes it longer.
+`script/suite durability kills` makes it longer.
 """
 
 from __future__ import annotations
 
 import asyncio
 import itertools
-import os
 import random
+import shutil
+import statistics
 import time
+from collections.abc import Awaitable, Callable, Sequence
+from contextlib import AsyncExitStack
 from pathlib import Path
 from typing import Any
 
 import pytest
+from tests.support.etcd import etcd
 from tests.support.history import ABSENT, NEVER, Listed, Operation, unexplained
 from tests.support.restarts import Failure, Server
+from tests.support.workload import FULL, figure
 
 from navarch.client.http import HttpClient
 from navarch.client.resources import CONFIG_MAPS
 from navarch.machinery.errors import StatusError
 
-KILLS = int(os.environ.get("NAVARCH_KILLS", "4"))
-CLIENTS = 8
-KEYS = 5
+CLIENTS = 32
+KEYS = 32
 BETWEEN = 250
 """Answers between two kills."""
 NS = "default"
@@ -35,21 +39,23 @@ class Player:
 
     def __init__(self, number: int, kubeconfig: Path) -> None:
         self.client = HttpClient.from_kubeconfig(kubeconfig)
-        self.random = random.Random(number)
+        self.random = random.Random(None if FULL else number)
         self.number = number
         self.seen: dict[str, tuple[str, str]] = {}
         """Key -> (value, revision)."""
         self.numbers = itertools.count()
         self.operations: list[Operation] = []
         self.lists: list[Listed] = []
+        self.answers = 0
         self.stopping = False
 
     async def run(self) -> None:
         while not self.stopping:
-            if self.random.random() < 0.1:
+            if self.random.random() < 0.03:
                 await self._list()
             else:
                 await self._operate(f"key-{self.random.randrange(KEYS)}")
+        await self.client.close()
 
     async def _operate(self, key: str) -> None:
         kind: Any = self.random.choice(("create", "update", "update", "update", "delete", "get", "get", "get"))
@@ -67,6 +73,9 @@ class Player:
         try:
             found = await self._send(operation, revision)
         except StatusError as error:
+            if error.reason == "ServerTimeout":  # the store has not answered: a write may have happened
+                self.seen.pop(key, None)
+                return
             if error.code not in REFUSED:
                 raise
             operation.ended = time.monotonic()
@@ -79,6 +88,7 @@ class Player:
             await asyncio.sleep(0.1)
         else:
             operation.ended, operation.done = time.monotonic(), True
+            self.answers += 1
             self._saw(operation, found)
 
     async def _send(self, operation: Operation, revision: str) -> Any:
@@ -118,29 +128,74 @@ class Player:
         self.lists.append(Listed(began, time.monotonic(), int(found.resource_version), values))
 
 
-@pytest.mark.slow
-async def test_one_order_explains_what_clients_saw_through_kills(tmp_path: Path) -> None:
-    server = Server(tmp_path)
-    await server.start()
-    players = [Player(number, server.kubeconfig) for number in range(CLIENTS)]
-    tasks = [asyncio.create_task(player.run()) for player in players]
-    try:
-        for kill in range(KILLS + 1):
-            while sum(len(player.operations) for player in players) < BETWEEN * (kill + 1):
+async def play(servers: Sequence[Server], kills: int, kill: Callable[[int], Awaitable[None]]) -> None:
+    """Calls `kill`, which also starts anew what it killed, while clients write. Then judges what they saw."""
+    players = [Player(number, servers[number % len(servers)].kubeconfig) for number in range(CLIENTS)]
+    seconds: list[float] = []
+
+    async def progress() -> None:
+        enough = sum(player.answers for player in players) + BETWEEN
+        async with asyncio.timeout(120):
+            while sum(player.answers for player in players) < enough:
                 await asyncio.sleep(0.01)
-            if kill < KILLS:
-                server.kill()
-                await server.start()
+
+    async with asyncio.TaskGroup() as group:
+        for player in players:
+            group.create_task(player.run())
+        for number in range(kills):
+            await progress()
+            began = time.monotonic()
+            await kill(number)
+            seconds.append(time.monotonic() - began)
+        await progress()
         for player in players:
             player.stopping = True
-        await asyncio.gather(*tasks)
-    finally:
-        for task in tasks:
-            task.cancel()
-        await asyncio.gather(*tasks, return_exceptions=True)
-        server.kill()
     operations = [each for player in players for each in player.operations]
     lists = [each for player in players for each in player.lists]
     assert not unexplained(operations, lists)
-    assert sum(o.done for o in operations) > 50 * KILLS and lists
-    assert any(o.ended == NEVER for o in operations), "no kill came between a request and its answer"
+    assert lists and any(o.ended == NEVER for o in operations), "no kill came between a request and its answer"
+    back = f"back in {statistics.median(seconds):.1f} s (median), {max(seconds):.1f} s at most"
+    figure(f"{kills} kills with {len(servers)} API server(s): {len(operations)} operations are linearizable; {back}")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("batch", range(16 if FULL else 1))
+async def test_kills_of_a_server_on_sqlite(tmp_path: Path, batch: int) -> None:
+    server = Server(tmp_path)
+
+    async def kill(number: int) -> None:
+        server.kill()
+        await server.start()
+
+    try:
+        await server.start()
+        await play([server], 25 if FULL else 21, kill)
+    finally:
+        server.kill()
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("batch", range(10 if FULL else 1))
+async def test_kills_of_two_servers_and_their_etcd(tmp_path: Path, batch: int) -> None:
+    async with etcd(tmp_path / "etcd", members=3) as members, AsyncExitStack() as stack:
+        servers = [Server(tmp_path / name, options=("--store", str(members.address))) for name in "ab"]
+        servers[0].directory.mkdir()
+        for server in servers:
+            if server is not servers[0]:  # the same authority and keys
+                shutil.copytree(
+                    servers[0].directory, server.directory, ignore=shutil.ignore_patterns("*.kubeconfig", "*.db*")
+                )
+            stack.callback(server.kill)
+            await server.start()
+
+        async def kill(number: int) -> None:
+            if number % 2:
+                members.kill(leader := await members.leader())
+                members.start(leader)
+                await members.leader()
+            else:
+                server = servers[number // 2 % 2]
+                server.kill()
+                await server.start()
+
+        await play(servers, 10 if FULL else 4, kill)

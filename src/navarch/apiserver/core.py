@@ -22,6 +22,7 @@ from navarch.apiserver.storage.watchcache import CacheSet, ResourceCache
 from navarch.client.backends import service_name
 from navarch.machinery.clock import World
 from navarch.machinery.types import GroupResource, Obj
+from navarch.store.health import Alarm
 from navarch.store.interface import Store
 
 SLICES = GroupResource("discovery.k8s.io", "endpointslices")
@@ -39,6 +40,8 @@ class Progress:
     """The steps of its start that are done."""
     components: set[str] = field(default_factory=set[str])
     """`controller-manager`, `scheduler`."""
+    alarms: list[Alarm] = field(default_factory=list[Alarm])
+    """Those of the store."""
 
 
 class StoredResource(Protocol):

@@ -21,7 +21,7 @@ from navarch.apiserver.request import Handler, Request, Response, User
 from navarch.apiserver.server import ApiServer
 from navarch.client.http import HttpClient
 from navarch.client.interface import Client
-from navarch.cluster import pki, workqueue_metrics
+from navarch.cluster import pki, store_monitor, workqueue_metrics
 from navarch.cluster.component_server import Component, ComponentServer, Serving
 from navarch.cluster.leadership import lead, until_lost
 from navarch.cluster.own_store import open_own
@@ -62,6 +62,7 @@ class ApiProcess:
         self.server = server
         self.store = store
         self.listener = listener
+        self._monitor = asyncio.create_task(store_monitor.monitor(server, store))
 
     @property
     def port(self) -> int:
@@ -101,6 +102,8 @@ class ApiProcess:
 
     async def stop(self) -> None:
         self.server.core.progress.stopping = True
+        self._monitor.cancel()
+        await asyncio.wait([self._monitor])
         await self.listener.close()
         await self.server.stop()
         await self.store.close()

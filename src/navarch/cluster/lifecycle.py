@@ -289,6 +289,11 @@ def served(api: AdminApi) -> dict[str, str]:
     """API server and nodes -> how they are, in words."""
     found = {"API server": f"ready at {api.server}" if api.ready() else "not answering"}
     with contextlib.suppress(OSError):
+        (condition,) = api.get("/api/v1/componentstatuses/etcd-0")["conditions"]
+        if condition["status"] != "True":
+            found["API server"] = found["API server"].replace("not answering", "not ready")
+            found["store"] = f"not well: {condition['message']}"
+    with contextlib.suppress(OSError):
         for name, hindrance in api.nodes().items():
             found[f"node {name}"] = f"NotReady: {hindrance}" if hindrance else "Ready"
     return found

@@ -16,10 +16,10 @@ OF_UPSTREAM = "/registry/namespaces/kube-system"
 
 async def open_own(address: StoreAddress, ca_pem: bytes, world: World) -> Store:
     """Raises ConnectionError, with one sentence for the user."""
-    if isinstance(address, Path):
-        return await open_store(address, world)
     try:
         store = await open_store(address, world)
+        if isinstance(address, Path):
+            return store
         try:
             await _claim(store, ca_pem)
         except BaseException:

@@ -9,7 +9,9 @@ from pathlib import Path
 
 from navarch.machinery.clock import World
 from navarch.store.etcd.address import SCHEME, EtcdAddress
+from navarch.store.health import Health, Maintenance
 from navarch.store.interface import Page, Store
+from navarch.store.memory import MemoryStore
 
 StoreAddress = Path | EtcdAddress
 """The embedded store's file, or an etcd."""
@@ -36,6 +38,34 @@ async def open_store(address: StoreAddress, world: World) -> Store:
     from navarch.store.shared import SharedStore
 
     return await SharedStore.open(EtcdBackend(EtcdClient(address)), world)
+
+
+def maintenance_of(store: Store) -> Maintenance | None:
+    """Returns None for a store in memory."""
+    from navarch.store.shared import SharedStore
+
+    if isinstance(store, SharedStore):
+        from navarch.store.etcd.backend import EtcdBackend
+        from navarch.store.etcd.maintenance import EtcdMaintenance
+
+        return EtcdMaintenance(store.backend.client.address) if isinstance(store.backend, EtcdBackend) else None
+    if isinstance(store, MemoryStore):
+        return None
+    from navarch.store.sqlite import SqliteStore
+    from navarch.store.sqlitemaintenance import SqliteMaintenance
+
+    return SqliteMaintenance(store) if isinstance(store, SqliteStore) else None
+
+
+async def check(address: StoreAddress) -> Health:
+    """Verifies all data of a store, which may be in use."""
+    if isinstance(address, Path):
+        from navarch.store import sqlitemaintenance
+
+        return await asyncio.to_thread(sqlitemaintenance.check, address)
+    from navarch.store.etcd.maintenance import EtcdMaintenance
+
+    return await EtcdMaintenance(address).check()
 
 
 def snapshot(address: StoreAddress) -> AsyncGenerator[Page]:

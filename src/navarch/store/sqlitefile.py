@@ -93,6 +93,10 @@ class Summary(NamedTuple):
     history_bytes: int
 
 
+class FullError(UnavailableError):
+    """The disk is full."""
+
+
 class MismatchError(Exception):
     """The file does not hold what was written to it."""
 
@@ -141,7 +145,7 @@ def explained(path: Path) -> Generator[None]:
     except (sqlite3.Error, UnicodeDecodeError) as error:
         code = getattr(error, "sqlite_errorname", "").removeprefix("SQLITE_")
         if code == "FULL":
-            raise UnavailableError(f"the disk of {path} is full; free some space there") from None
+            raise FullError(f"the disk of {path} is full; free some space there") from None
         if code.startswith(DISK_ERRORS):
             raise UnavailableError(f"{path}: {error}; check its disk (df, dmesg) and its permissions") from None
         raise DamagedError(str(path), "SQLite cannot read it") from None  # its own words may quote a secret
@@ -216,7 +220,9 @@ def _verified(columns: Sequence[Any]) -> Row:
 def verify_structure(connection: sqlite3.Connection, path: Path) -> tuple[int, int]:
     """Verifies all but the content of rows, as a transaction's first read. Returns the newest and the compacted revision."""
     acknowledged = _read_mark(path)
-    if (number := format_of(connection)) != FORMAT:
+    if not (number := format_of(connection)):
+        raise MismatchError("it is empty, or no store of Navarch's")
+    if number != FORMAT:
         raise UnavailableError(
             f"{path} has format {number}, and this Navarch reads {FORMAT}; starting its cluster converts an older one"
         )

@@ -56,7 +56,10 @@ def checks(core: Core) -> dict[str, Check]:
     def stores() -> bool:
         return core.progress.started and not core.store.failure
 
-    found: dict[str, Check] = {"ping": lambda: True, "log": lambda: True, "etcd": stores, "etcd-readiness": stores}
+    def sound() -> bool:
+        return stores() and not any(alarm.needs_repair for alarm in core.progress.alarms)
+
+    found: dict[str, Check] = {"ping": lambda: True, "log": lambda: True, "etcd": stores, "etcd-readiness": sound}
     found["informer-sync"] = done("caches")
     for step, hooks in HOOKS.items():
         if step != "fairness" or core.config.fairness:

@@ -40,7 +40,9 @@ class ComponentStatuses(SubresourceHandler):
     def _wrong(self, name: str) -> str:
         """Returns why a part does not work; empty where it does."""
         if name == STORE:
-            return self._core.store.failure if self._core.progress.started else "the store is being read"
+            if not self._core.progress.started:
+                return "the store is being read"
+            return self._core.store.failure or ". ".join(alarm.message for alarm in self._core.progress.alarms)
         if name in self._core.progress.components:
             return ""
         lease = self._core.lookup(LEASES, NAMESPACE, PARTS[name])

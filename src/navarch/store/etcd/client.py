@@ -34,7 +34,7 @@ OPTIONS = (
     ("grpc.enable_retries", 0),
 )
 REMEDIES = {
-    "database space exceeded": "it is full: compact and defragment it, or raise its --quota-backend-bytes, then disarm its alarm",
+    "database space exceeded": "it is full: run `navarch store defragment`, or first raise its --quota-backend-bytes",
     "permission denied": "the user must be allowed to read and write all keys",
     "authentication failed": "the user or the password is wrong",
     "user name is empty": "it wants a user: etcd://USER@HOST?password-file=FILE",

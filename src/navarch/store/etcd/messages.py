@@ -8,7 +8,7 @@ SERVICES = {
     "KV": ("Range", "Put", "DeleteRange", "Txn", "Compact"),
     "Watch": ("Watch",),
     "Lease": ("LeaseGrant", "LeaseRevoke", "LeaseKeepAlive", "LeaseTimeToLive"),
-    "Maintenance": ("Status", "Alarm", "Defragment"),
+    "Maintenance": ("Status", "Alarm", "Defragment", "HashKV"),
     "Cluster": ("MemberList", "MemberAdd", "MemberPromote", "MemberUpdate", "MemberRemove"),
     "Auth": ("Authenticate",),
 }
@@ -59,6 +59,8 @@ MESSAGES = Tables(
         "StatusRequest": "",
         "StatusResponse": "header=1:Header version=2:string db_size=3:int64 leader=4:uint64 errors=8:[]string"
         " db_size_in_use=9:int64",
+        "HashKVRequest": "revision=1:int64",
+        "HashKVResponse": "header=1:Header hash=2:uint64 compact_revision=3:int64",
         "AlarmRequest": "action=1:int32 member_id=2:uint64 alarm=3:int32",
         "AlarmResponse": "header=1:Header alarms=2:[]AlarmMember",
         "AlarmMember": "member_id=1:uint64 alarm=2:int32",
