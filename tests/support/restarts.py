@@ -43,7 +43,7 @@ class Server:
                     finally:
                         await client.close()
                 except (*Failure, FileNotFoundError):
-                    await asyncio.sleep(0.02)
+                    await asyncio.sleep(0.05)
 
     def kill(self) -> None:
         assert self.process

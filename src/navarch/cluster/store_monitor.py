@@ -51,10 +51,10 @@ class StoreMonitor:
             server.metrics.add(Collected(name, what, (label,), read))
 
     def _sizes(self) -> list[tuple[Labels, float]]:
-        return [((replica.name,), replica.size) for replica in self._health.replicas]
+        return [((replica.name,), replica.size) for replica in self._health.replicas if replica.size]
 
     def _objectives(self) -> list[tuple[Labels, float]]:
-        return [((replica.name,), replica.objective) for replica in self._health.replicas]
+        return [((replica.name,), replica.objective) for replica in self._health.replicas if replica.size]
 
     def _alarms(self) -> list[tuple[Labels, float]]:
         raised = {alarm.name for alarm in self._health.alarms}

@@ -43,12 +43,15 @@ class EtcdMaintenance:
         leader = status.get("leader") == header.get("member_id")
         replica = Replica(member, header["revision"], size, status.get("db_size_in_use", size), leader)
         errors = " ".join(status.get("errors", ()))
-        return Health([replica], [alarm for alarm in REMEDIES if alarm.name in errors])
+        known = [alarm for alarm in REMEDIES if alarm.name in errors]
+        return Health([replica], [Alarm("MEMBER", f"{member}: {errors}")] if errors and not known else known)
 
     async def verify(self) -> Sequence[Alarm]:
         """Compares the members' hashes at one revision. Those of members that have compacted differently say nothing."""
         replicas = (await self.health()).replicas
-        request = {"revision": min((replica.revision for replica in replicas), default=0)}
+        if len(replicas) < 2:
+            return []
+        request = {"revision": min(replica.revision for replica in replicas)}
         by_compaction: dict[int, dict[str, int]] = {}
         for replica in replicas:
             try:
