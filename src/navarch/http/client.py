@@ -58,6 +58,7 @@ class Channel(asyncio.Protocol):
 
     def __init__(self) -> None:
         self.closed = False
+        self.generation = 0
         self._parser: Any = None
         self._transport: Any = None
         self._headers: dict[str, str] = {}
@@ -291,6 +292,8 @@ class Pool:
         self._tls = tls
         self.server_name = (server_name or host) if tls else None
         self._idle: dict[Channel, asyncio.TimerHandle] = {}
+        self._generation = 0
+        """Counts calls of `close`. A connection from before one is not kept: it may show an old certificate."""
         self._room = asyncio.Semaphore(OPEN_LIMIT)
 
     async def request(
@@ -325,13 +328,14 @@ class Pool:
             channel.close()
 
     def give_back(self, channel: Channel) -> None:
-        if channel.reusable and len(self._idle) < IDLE_LIMIT:
+        if channel.reusable and channel.generation == self._generation and len(self._idle) < IDLE_LIMIT:
             channel.rest()
             self._idle[channel] = asyncio.get_running_loop().call_later(IDLE_SECONDS, self._drop, channel)
         else:
             channel.close()
 
     def close(self) -> None:
+        self._generation += 1
         for channel in list(self._idle):
             self._drop(channel)
 
@@ -353,7 +357,9 @@ class Pool:
                     method != "GET" and not self._repeatable
                 ):  # it may have arrived; only what is harmless is asked again
                     raise
+        generation = self._generation
         channel = await self._connect()
+        channel.generation = generation
         return Stream(*await self._ask(channel, head, body), channel, self)
 
     async def _ask(self, channel: Channel, head: bytes, body: bytes) -> tuple[int, dict[str, str]]:
