@@ -47,10 +47,14 @@ class Player:
         self.operations: list[Operation] = []
         self.lists: list[Listed] = []
         self.answers = 0
+        self.slow_from = NEVER
+        """From then on it leaves the CPU to a server that starts."""
         self.stopping = False
 
     async def run(self) -> None:
         while not self.stopping:
+            if time.monotonic() > self.slow_from:
+                await asyncio.sleep(0.5)
             if self.random.random() < 0.03:
                 await self._list()
             else:
@@ -145,7 +149,11 @@ async def play(servers: Sequence[Server], kills: int, kill: Callable[[int], Awai
         for number in range(kills):
             await progress()
             began = time.monotonic()
+            for player in players:
+                player.slow_from = began + 2
             await kill(number)
+            for player in players:
+                player.slow_from = NEVER
             seconds.append(time.monotonic() - began)
         await progress()
         for player in players:
@@ -159,6 +167,7 @@ async def play(servers: Sequence[Server], kills: int, kill: Callable[[int], Awai
 
 
 @pytest.mark.slow
+@pytest.mark.timeout(900)
 @pytest.mark.parametrize("batch", range(16 if FULL else 1))
 async def test_kills_of_a_server_on_sqlite(tmp_path: Path, batch: int) -> None:
     server = Server(tmp_path)

@@ -33,7 +33,7 @@ class Server:
         log = open(self.directory / "log", "ab")  # noqa: SIM115
         command = [*self._within, sys.executable, "-m", "navarch.cli.main", *words]
         self.process = subprocess.Popen(command, stdout=log, stderr=log)
-        async with asyncio.timeout(30):
+        async with asyncio.timeout(90):
             while True:
                 try:
                     client = HttpClient.from_kubeconfig(self.kubeconfig)
