@@ -333,22 +333,24 @@ class ApiServer:
 
     # -- start and stop
 
-    async def start(self) -> None:
-        """Loads the caches and makes sure of the objects that every cluster has."""
+    async def start(self, housekeeping: bool = True) -> None:
+        """Loads the caches. With `housekeeping` it also keeps the objects that every cluster has, and ends old events."""
         core, steps = self.core, self.core.progress.steps
         if self._recorder is not None:
             await self._recorder.start()
         await core.caches.start()
         steps.add("caches")
-        await system_objects.ensure(core, self.system)
+        if housekeeping:
+            await system_objects.ensure(core, self.system)
         steps.add("bootstrap")
         await self._custom.start()
         steps.add("custom")
-        self._flow_statuses.start()
-        self._event_expiry.start()
-        self._system_objects.start()
         self._aggregator.start()
-        self._registering.start()
+        if housekeeping:
+            self._flow_statuses.start()
+            self._event_expiry.start()
+            self._system_objects.start()
+            self._registering.start()
         steps.add("aggregation")
         if self.fairness is not None:
             self.fairness.start()
@@ -356,7 +358,7 @@ class ApiServer:
         core.progress.started = True
         if self._presence is not None:
             self._presence.start()
-        if isinstance(core.store, EncryptedStore):
+        if housekeeping and isinstance(core.store, EncryptedStore):
             self._rewriting = asyncio.create_task(core.store.rewrite())
 
     async def stop(self) -> None:

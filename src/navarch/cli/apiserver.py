@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 import click
 
 from navarch.cli.access import access_options, flags
-from navarch.cli.common import feature_options, history_options, kubernetes_version_option
+from navarch.cli.common import api_processes_option, feature_options, history_options, kubernetes_version_option
 from navarch.history import config as history
 
 if TYPE_CHECKING:
@@ -101,6 +101,12 @@ if TYPE_CHECKING:
     show_default=True,
     help="Writes at once; with fairness, both together are the seats that priority levels share.",
 )
+@api_processes_option
+@click.option(
+    "--etcd-socket",
+    type=click.Path(dir_okay=False, path_type=Path),
+    help="Serve the embedded store by etcd's v3 API at this unix socket, in a folder that only you can enter.",
+)
 @access_options
 @history_options
 @feature_options
@@ -119,6 +125,8 @@ def command(
     store: str | None,
     bind_address: str,
     secure_port: int,
+    api_processes: int,
+    etcd_socket: Path | None,
     service_cluster_ip_range: str,
     advertise_address: str,
     kubeconfig: Path | None,
@@ -161,6 +169,8 @@ def command(
     from navarch.testing.inprocess import hollow_nodes
 
     service_cidrs = _service_cidrs(service_cluster_ip_range, advertise_address)
+    if etcd_socket and store:
+        raise click.UsageError("--etcd-socket serves the embedded store; leave out --store")
     if bool(tls_cert_file) != bool(tls_private_key_file):
         raise click.UsageError("--tls-cert-file and --tls-private-key-file go together")
     with tempfile.TemporaryDirectory(prefix="navarch-") as scratch:
@@ -186,7 +196,14 @@ def command(
         config = _with_files(config, access(data_dir), pki_paths)
         own = pki_paths.apiserver
         certificate, key = tls_cert_file or own.cert, tls_private_key_file or own.key
-        serving = ServingConfig(host=bind_address, port=secure_port, certificate=certificate, key=key)
+        serving = ServingConfig(
+            host=bind_address,
+            port=secure_port,
+            certificate=certificate,
+            key=key,
+            processes=api_processes,
+            etcd_socket=etcd_socket,
+        )
         alone = Standalone(
             store=_store(store, data_dir),
             pki=pki_paths,

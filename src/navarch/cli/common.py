@@ -376,3 +376,12 @@ def agent_options(function: F) -> F:
     ):
         function = option(function)
     return function
+
+
+api_processes_option = click.option(
+    "--api-processes",
+    type=click.IntRange(1, 64),
+    default=1,
+    show_default=True,
+    help="How many processes answer API requests. Each can use one core, and keeps all objects in memory.",
+)

@@ -9,6 +9,7 @@ import click
 from click.core import ParameterSource
 
 from navarch.cli.common import (
+    api_processes_option,
     command_for,
     explained,
     feature_options,
@@ -77,6 +78,10 @@ from navarch.node.layout import MAX_PLANES
 @machine_options
 @history_options
 @feature_options
+@api_processes_option
+@click.option(
+    "--etcd-socket/--no-etcd-socket", help="Serve the embedded store to etcdctl, at /run/navarch/NAME/store/etcd.sock."
+)
 @kubernetes_version_option
 @quiet_option
 @click.pass_context

@@ -42,6 +42,8 @@ class ClusterConfig:
     """Where the API server listens for clients; pods reach it at `api_address` besides."""
     api_names: tuple[str, ...] = ()
     """More names and addresses for the API server's certificate."""
+    api_processes: int = 1
+    etcd_socket: bool = False
     feature_gates: str = ""
     runtime_config: str = ""
     """Which alpha features are on, and which alpha versions are served, as the options of these names say it."""
@@ -130,6 +132,12 @@ class ClusterConfig:
     def plane_folder(self, number: int) -> Path:
         """Returns the folder of what a control plane keeps for itself."""
         return self.layout.state / "planes" / str(number) if number > 1 else self.layout.state
+
+    @property
+    def etcd_socket_path(self) -> Path | None:
+        """Where the embedded store speaks etcd's API, if it does."""
+        wanted = self.etcd_socket and isinstance(self.store_address, Path)
+        return self.layout.run / "store" / "etcd.sock" if wanted else None
 
     @property
     def free_node_ports(self) -> tuple[int, int]:

@@ -23,6 +23,7 @@ from navarch.client.http import HttpClient
 from navarch.client.interface import Client
 from navarch.cluster import pki, store_monitor, workqueue_metrics
 from navarch.cluster.component_server import Component, ComponentServer, Serving
+from navarch.cluster.errors import ClusterError
 from navarch.cluster.leadership import lead, until_lost
 from navarch.cluster.own_store import open_own
 from navarch.host.files import write_atomically
@@ -35,6 +36,7 @@ from navarch.store.memory import MemoryStore
 from navarch.why import pod_endpoint
 
 if TYPE_CHECKING:
+    from navarch.cluster.siblings.first import Siblings
     from navarch.controllers.registry import Entry, Running
     from navarch.scheduler.scheduler import Scheduler
 
@@ -53,6 +55,9 @@ class ServingConfig:
     """0 picks one."""
     certificate: Path
     key: Path
+    processes: int = 1
+    etcd_socket: Path | None = None
+    """Where the embedded store speaks etcd's API."""
 
 
 class ApiProcess:
@@ -63,6 +68,7 @@ class ApiProcess:
         self.store = store
         self.listener = listener
         self._monitor = asyncio.create_task(store_monitor.monitor(server, store))
+        self._extras = contextlib.AsyncExitStack()
 
     @property
     def port(self) -> int:
@@ -78,17 +84,19 @@ class ApiProcess:
     ) -> ApiProcess:
         """Returns when it is ready, and closes the store when it stops. `prepare` is called before the first request is answered."""
         server = ApiServer(store, world, config)
+        tls = TlsConfig(
+            certificate=serving.certificate,
+            key=serving.key,
+            authorities=config.client_ca_pem + config.authentication.front_proxy_ca_pem,
+        )
+        siblings = _siblings(server, store, tls, serving.processes)
         # Listening first: a client that comes early waits until the caches are loaded instead of being refused.
         ready = asyncio.Event()
         listener = await serve(
             _held_until(ready, server.handle),
             serving.host,
             serving.port,
-            TlsConfig(
-                certificate=serving.certificate,
-                key=serving.key,
-                authorities=config.client_ca_pem + config.authentication.front_proxy_ca_pem,
-            ),
+            tls,
             limits=Limits(),
             request_type=Request,
             error=wire_error,
@@ -98,15 +106,41 @@ class ApiProcess:
             await prepare(server)
         listener.handler = server.handle
         ready.set()
-        return ApiProcess(server, store, listener)
+        api = ApiProcess(server, store, listener)
+        if serving.etcd_socket:
+            await api._serve_etcd(serving.etcd_socket)
+        if siblings:
+            siblings.start(listener)
+            api._extras.push_async_callback(siblings.stop)
+        return api
+
+    async def _serve_etcd(self, path: Path) -> None:
+        from navarch.store.etcd.server.listener import serve_etcd
+
+        try:
+            await self._extras.enter_async_context(serve_etcd(self.store, self.server.world, path))
+        except OSError as error:
+            await self.stop()
+            raise ClusterError(f"--etcd-socket: {error}") from None
 
     async def stop(self) -> None:
         self.server.core.progress.stopping = True
         self._monitor.cancel()
         await asyncio.wait([self._monitor])
-        await self.listener.close()
+        await asyncio.gather(self.listener.close(), self._extras.aclose())
         await self.server.stop()
         await self.store.close()
+
+
+def _siblings(server: ApiServer, store: Store, tls: TlsConfig, processes: int) -> Siblings | None:
+    if processes == 1:
+        return None
+    if any(transformer.asks for _, transformer in server.core.config.encryption):
+        log.warning("only one API process runs: with a KMS provider, each would write with a key that the others lack")
+        return None
+    from navarch.cluster.siblings.first import Siblings
+
+    return Siblings(server, store, tls, processes)
 
 
 def _held_until(ready: asyncio.Event, handler: Handler) -> Handler:

@@ -92,7 +92,12 @@ class ControlPlaneProcess:
         asyncio.get_running_loop().add_signal_handler(signal.SIGHUP, self._hangup.set)
         listen_address.hold_address(config.spec)
         serving = ServingConfig(
-            host=listen_address.addresses(config), port=self._ports.api, certificate=pair.cert, key=pair.key
+            host=listen_address.addresses(config),
+            port=self._ports.api,
+            certificate=pair.cert,
+            key=pair.key,
+            processes=config.api_processes,
+            etcd_socket=config.etcd_socket_path,
         )
         address = config.own_etcd(self._number) if config.has_own_etcd else config.store_address
         store = await open_own(address, self._paths.ca_cert.read_bytes(), self._world)

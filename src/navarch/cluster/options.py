@@ -29,6 +29,8 @@ class Options:
 
     api_port: int | None = None
     bind_address: str | None = None
+    api_processes: int | None = None
+    etcd_socket: bool | None = None
     feature_gates: str | None = None
     runtime_config: str | None = None
     kubernetes_version: str | None = None

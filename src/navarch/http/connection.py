@@ -76,7 +76,7 @@ class HttpConnection(asyncio.Protocol):
 
     def connection_made(self, transport: Any) -> None:
         self._transport = transport
-        if not self.server.admit(self):
+        if self.server.gives_away(transport) or not self.server.admit(self):
             transport.abort()
             return
         transport.set_write_buffer_limits(HIGH_WATER, LOW_WATER)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import logging
 import resource
+import socket
 import sys
 import time
 from collections.abc import Callable
@@ -75,18 +76,38 @@ class Server:
         self.connections: set[HttpConnection] = set()
         self.closing = False
         self.port = 0
+        self.hand_over: Callable[[int], bool] | None = None
+        """Is offered the descriptor of each new connection, and says whether another process has taken it."""
+        self._source: socket.socket | None = None
+        self._taking: set[asyncio.Task[object]] = set()
         self._held = 0
         self._unread = 0
-        self._room = limits.connections
+        self._room = max(1, min(limits.connections, most_files() - RESERVED_FILES))
         self._listener: asyncio.Server | None = None
         self._sweeper: asyncio.TimerHandle | None = None
         self._date = (0, b"")
 
     async def listen(self, host: str | list[str], port: int) -> None:
         loop = asyncio.get_running_loop()
-        self._room = max(1, min(self.limits.connections, most_files() - RESERVED_FILES))
         await self._bind(host, port)
         self._sweeper = loop.call_later(SWEEP_SECONDS, self._sweep)
+
+    def take_from(self, source: socket.socket) -> None:
+        """Serves connections whose descriptors come over a unix socket, instead of listening."""
+        self._source = source
+        asyncio.get_running_loop().add_reader(source.fileno(), self._take, source)
+        self._sweep()
+
+    def _take(self, source: socket.socket) -> None:
+        loop = asyncio.get_running_loop()
+        data, descriptors, _, _ = socket.recv_fds(source, 1, 1)
+        if not data:
+            loop.remove_reader(source.fileno())
+        for descriptor in descriptors:
+            accepted = socket.socket(fileno=descriptor)
+            task = loop.create_task(loop.connect_accepted_socket(lambda: HttpConnection(self), accepted))
+            self._taking.add(task)
+            task.add_done_callback(self._taking.discard)
 
     async def move(self, host: str | list[str]) -> None:
         """Listens at other addresses from now on; connections stay. Where it cannot, it stays where it was and raises OSError."""
@@ -103,6 +124,10 @@ class Server:
         loop = asyncio.get_running_loop()
         self._listener = await loop.create_server(lambda: HttpConnection(self), host, port, backlog=1024)
         self.port = self._listener.sockets[0].getsockname()[1]
+
+    def gives_away(self, transport: asyncio.BaseTransport) -> bool:
+        """Offers a new connection to another process, and returns whether that has taken it."""
+        return self.hand_over is not None and self.hand_over(transport.get_extra_info("socket").fileno())
 
     def admit(self, connection: HttpConnection) -> bool:
         """Takes a new connection in, if there is room or can be made."""
@@ -164,6 +189,9 @@ class Server:
     async def close(self, grace: float = 5.0) -> None:
         """Stops listening, lets requests under way finish for `grace` seconds, ends streams, then aborts what is left."""
         self.closing = True
+        if self._source:
+            asyncio.get_running_loop().remove_reader(self._source.fileno())
+            self._source.close()
         if self._listener:
             self._listener.close()
         for connection in list(self.connections):

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import asyncio
 from bisect import bisect_left
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from typing import Any, TypeVar
 
 CONTENT_TYPE = "text/plain; version=0.0.4; charset=utf-8"
@@ -178,6 +178,20 @@ class Metrics:
     def text(self) -> str:
         metrics = self._all()
         return "".join(line for name in sorted(metrics) for line in metrics[name].expose())
+
+
+def merged(label: str, texts: Mapping[str, str]) -> str:
+    """Joins what several `Metrics.text` gave. Each sample gets the label, with the key of its text as the value."""
+    families: dict[str, list[str]] = {}
+    for value, text in texts.items():
+        pair = f'{label}="{_escape(value)}"'
+        for family in f"\n{text}".rstrip("\n").split("\n# HELP ")[1:]:
+            help, type, *samples = family.split("\n")
+            families.setdefault(type, [f"# HELP {help}", type]).extend(
+                line.replace("{", "{" + pair + ",", 1) if "{" in line else line.replace(" ", "{" + pair + "} ", 1)
+                for line in samples
+            )
+    return "".join(f"{line}\n" for lines in families.values() for line in lines)
 
 
 def health_text(outcomes: Iterable[tuple[Labels, float]]) -> str:

@@ -12,7 +12,7 @@ import itertools
 import mmap
 import os
 from collections.abc import Awaitable, Callable, Sequence
-from typing import Any, NamedTuple
+from typing import Any
 
 from navarch.store.interface import (
     KV,
@@ -76,8 +76,9 @@ class StoreService:
         self._link.tell("watching", id)
 
 
-class _Watch(NamedTuple):
-    cancel: Callable[[], None]
+class _Watch:
+    def __init__(self, cancel: Callable[[], None]) -> None:
+        self.cancel = cancel
 
 
 class RemoteStore:
@@ -140,5 +141,6 @@ class RemoteStore:
         self.revision, self.compacted, self.failure = revision, compacted, failure
 
     def _deliver(self, id: int, events: Sequence[tuple[Any, ...]]) -> None:
+        self.revision = max(self.revision, events[-1][0])
         if sink := self._sinks.get(id):
             sink([Event(at, key, value, KV(*old) if old else None, note) for at, key, value, old, note in events])

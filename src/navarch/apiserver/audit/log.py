@@ -7,6 +7,7 @@ not wait for the disk.
 from __future__ import annotations
 
 import asyncio
+import fcntl
 import logging
 import os
 import time
@@ -33,19 +34,16 @@ class LogFile:
     max_age_days: int = 30
 
     def append(self, data: bytes) -> None:
-        """Raises OSError."""
-        descriptor = os.open(self.path, os.O_WRONLY | os.O_APPEND | os.O_CREAT | os.O_CLOEXEC, 0o600)
-        try:
-            if os.fstat(descriptor).st_size + len(data) > self.max_bytes and os.fstat(descriptor).st_size:
-                os.close(descriptor)
-                descriptor = -1
-                self._rotate()
-                descriptor = os.open(self.path, os.O_WRONLY | os.O_APPEND | os.O_CREAT | os.O_CLOEXEC, 0o600)
-            while data:
-                data = data[os.write(descriptor, data) :]
-        finally:
-            if descriptor >= 0:
-                os.close(descriptor)
+        """Raises OSError. Processes that share the file take turns."""
+        while True:
+            with open(self.path, "ab", opener=lambda path, flags: os.open(path, flags, 0o600)) as file:
+                fcntl.flock(file, fcntl.LOCK_EX)
+                found = os.fstat(file.fileno())
+                if not found.st_size or found.st_size + len(data) <= self.max_bytes:
+                    file.write(data)
+                    return
+                if self.path.exists() and os.path.samestat(found, self.path.stat()):  # else another has rotated it
+                    self._rotate()
 
     def _rotate(self) -> None:
         stamp = time.strftime("%Y-%m-%dT%H-%M-%S", time.gmtime()) + f".{time.time_ns() // 1000 % 1_000_000:06d}"

@@ -304,4 +304,4 @@ def not_found() -> Response:
 
 
 def index(paths: Sequence[str]) -> Any:
-    return {"paths": sorted(paths)}
+    return {"paths": sorted(set(paths))}

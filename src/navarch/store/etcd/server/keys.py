@@ -75,7 +75,7 @@ class KeyRange(NamedTuple):
         stem = self.first.encode()[: len(self.end)]
         if stem.isascii() and stem[:-1] + bytes([stem[-1] + 1]) == self.end:
             return stem.decode(), True
-        return commonprefix([stem, self.end]).decode(errors="ignore"), False  # noqa: RUF071 - keys are no paths
+        return commonprefix([self.first, self.end.decode(errors="surrogateescape")]), False  # noqa: RUF071 - keys are no paths
 
     async def read(self, store: Store, revision: int, limit: int = 0) -> Page:
         if not self.end:
