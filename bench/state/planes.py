@@ -16,9 +16,10 @@ from tests.support.planes import pids, run_pod
 
 from navarch.client.http import HttpClient
 from navarch.client.resources import CONFIG_MAPS
+from navarch.cluster import processes
 from navarch.machinery.errors import StatusError
 
-CLIENTS, SECONDS, READS = 6, 8.0, 1000
+CLIENTS, SECONDS, READS = 9, 8.0, 1000
 
 
 async def longest_wait(cluster: Cluster) -> float:
@@ -67,6 +68,9 @@ def measure() -> None:
             before = cluster.get("pod", "stays")["status"]
             for how in (signal.SIGKILL, signal.SIGSTOP):
                 for number in cluster.config.planes:
+                    # Else all new clients go to the one that failed last, which has the fewest.
+                    processes.restart(cluster.place, processes.BALANCER)
+                    wait_for("the balancer is back", lambda: cluster.navarch("status"))
                     print(f"{how.name} to number {number}: {asyncio.run(fail(cluster, number, how)):.1f} s", flush=True)
                     wait_for("all are back", lambda: cluster.navarch("status"))
             print(f"pod untouched: {cluster.get('pod', 'stays')['status'] == before}")
