@@ -97,6 +97,7 @@ class Balancer:
         self._certificate = WatchedFiles(self._files.client, self._files.ca)
         self._tls = ssl.create_default_context(cafile=self._files.ca)
         self._tls.load_cert_chain(self._files.client)
+        self._api = HttpClient(node.api_url, tls=self._tls)
         self._kept = node.layout.state / "control-planes.json"
         self._probes: dict[Backend, asyncio.Task[None]] = {}
         self._elsewhere: dict[planes.Plane, Backend] = {}
@@ -117,9 +118,9 @@ class Balancer:
             for service, (hosts, port) in self._addresses().items():
                 accept = partial(_Client, partial(self._came, service), self._left)
                 listeners.callback((await loop.create_server(accept, hosts, port, backlog=1024)).close)
-            client, (namespace, name) = HttpClient(node.api_url, tls=self._tls), planes.CONFIG_MAP
+            namespace, name = planes.CONFIG_MAP
             informer = Informer(
-                client, CONFIG_MAPS, RealWorld(), namespace=namespace, field_selector=f"metadata.name={name}"
+                self._api, CONFIG_MAPS, RealWorld(), namespace=namespace, field_selector=f"metadata.name={name}"
             )
             informer.add_handler(self._published)
             informer.start()
@@ -160,6 +161,7 @@ class Balancer:
                     if self._certificate.changed():
                         self._tls.load_verify_locations(self._files.ca)
                         self._tls.load_cert_chain(self._files.client)
+                        self._api.pool.close()
                     if (await pool.request("GET", "/readyz", {}, timeout=SILENT_SECONDS)).status == 200:
                         self._heard(backend)
                     else:
