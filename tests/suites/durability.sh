@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The store under faults, with the full counts: script/suite durability [kills|power|syscalls|flips|size]. As root; 20 minutes.
+# The store under faults, with the full counts: script/suite durability [kills|power|syscalls|flips|size]. As root.
 set -euo pipefail
 script/setup node dev
 NAVARCH_DURABILITY=$RESULT .venv/bin/python -m pytest --timeout 1800 -k "${1:-}" \
