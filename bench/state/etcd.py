@@ -13,9 +13,9 @@ from dataclasses import replace
 from pathlib import Path
 
 import uvloop
-from bench.report import Report, median
 from tests.support.etcd import Etcd, etcd
 
+from bench.report import Report, median
 from navarch.machinery.clock import RealWorld
 from navarch.store.engines import open_store
 from navarch.store.etcd.client import EtcdClient
