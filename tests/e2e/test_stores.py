@@ -4,12 +4,13 @@ from __future__ import annotations
 
 import asyncio
 import shlex
+import subprocess
 from collections.abc import Generator
 from pathlib import Path
 
 import pytest
 from tests.support.etcd import Etcd
-from tests.support.harness import Cluster, Network, new_cluster, run
+from tests.support.harness import Cluster, Network, new_cluster, run, wait_for
 from tests.support.remains import remains
 
 from navarch.cluster import store_choice
@@ -73,3 +74,11 @@ def test_a_cluster_rests_on_somebody_elses_etcd(fresh: Cluster, tmp_path: Path) 
         assert not store_choice.is_empty(etcd.address)
     finally:
         etcd.kill(0)
+
+
+def test_two_api_processes_and_etcdctl_share_the_embedded_store(fresh: Cluster) -> None:
+    fresh.up("--api-processes=2", "--etcd-socket")
+    wait_for("the second process", lambda: 'process="1"' in fresh.kubectl("get", "--raw", "/metrics").stdout, 60)
+    endpoint = f"--endpoints=unix://{fresh.config.etcd_socket_path}"
+    found = subprocess.check_output(["etcdctl", endpoint, "get", "--prefix", "--keys-only", "/registry/core/nodes/"])
+    assert len(found.split()) == 1

@@ -20,6 +20,9 @@ if TYPE_CHECKING:
     from navarch.apiserver.storage.watchcache import Entry
 
 SLICE_SECONDS = 0.004
+CROWD, REST_SECONDS = 200, 0.02
+"""After a round over so many watchers, deliveries rest, and what changes meanwhile goes out together. A write to a socket costs
+far more than one more event in it."""
 BACKLOG_SLICE = 200
 """Initial objects handed to a watcher at a time; fewer where encoding them takes long."""
 CATCH_UP = 64
@@ -166,6 +169,9 @@ class Fanout:
         self._unseen: list[Change] = []
         """Changes whose watchers are not yet queued."""
         self._scheduled = False
+        self._turns_left = 0
+        """Of a round over a crowd."""
+        self._resting = False
         self._timer: asyncio.TimerHandle | None = None
         self._bookmarks_at = 0
         self._bookmarks: dict[str, Any] = {}
@@ -305,20 +311,33 @@ class Fanout:
 
     def _pump(self) -> None:
         self._scheduled = False
+        if self._resting:
+            return
         self._route()
         clock = work_clock()
         deadline = clock() + SLICE_SECONDS
         queue = self._queue
+        if not self._turns_left and len(queue) >= CROWD:
+            self._turns_left = len(queue)
         while queue:
             watcher = queue.popleft()
             watcher.queued = False
-            if not watcher.open or watcher.paused:
-                continue
-            self._advance(watcher)
+            if watcher.open and not watcher.paused:
+                self._advance(watcher)
+            if self._turns_left:
+                self._turns_left -= 1
+                if not self._turns_left:
+                    self._resting = True
+                    asyncio.get_running_loop().call_later(REST_SECONDS, self._end_rest)
+                    return
             if clock() > deadline:
                 break
         if queue or self._unseen:
             self._schedule()
+
+    def _end_rest(self) -> None:
+        self._resting = False
+        self._schedule()
 
     def _advance(self, watcher: Watcher) -> None:
         if watcher.backlog or watcher.bookmark_due:
