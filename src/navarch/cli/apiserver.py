@@ -185,6 +185,7 @@ def command(
             client_ca_pem=pki_paths.ca_cert.read_bytes() + (client_ca_file.read_bytes() if client_ca_file else b""),
             flags=flags(),
             history=history.in_folder(data_dir, history_seconds, history_megabytes) if data_dir else None,
+            isolated=data_format.is_isolated(home),
             issuer=service_account_issuer,
             always_allow=_always_allow(authorization_mode),
             fairness=enable_priority_and_fairness,

@@ -32,6 +32,7 @@ SECTIONS = {
         "get": "Print an object as it was.",
         "diff": "Show how the cluster differs between two moments.",
         "undo": "Take changes back.",
+        "backup": "Back a cluster up, or restore it.",
     },
     "More machines": {
         "token": "Print the line with which another machine joins.",

@@ -34,6 +34,8 @@ def command(name: str, state_root: Path, run_root: Path, output: str) -> None:
         told: dict[str, Any] = {"name": first.layout.name, "apiPort": first.api_port}
         told |= {"podCIDR": ",".join(first.spec.pod_cidrs), "serviceCIDR": ",".join(first.spec.service_cidrs)}
         parts = lifecycle.parts(nodes)
+        if config and config.is_isolated:
+            parts = lifecycle.parts([first]) | {"isolated copy": "not active before `navarch backup activate`"}
         try:
             parts |= lifecycle.served(AdminApi.of(config) if config else AdminApi.of_node(first))
             if config and config.is_balanced:

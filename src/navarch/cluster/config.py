@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from navarch.api import releases
-from navarch.cluster.data_format import DATABASE
+from navarch.cluster.data_format import DATABASE, is_isolated
 from navarch.history.config import DEFAULT_MEGABYTES, DEFAULT_SECONDS
 from navarch.host.ports import ANY
 from navarch.machinery.go_text import host_port
@@ -80,6 +80,11 @@ class ClusterConfig:
     @property
     def pki(self) -> Path:
         return self.layout.state / "pki"
+
+    @property
+    def is_isolated(self) -> bool:
+        """Whether it is a restored copy of which only the API servers run."""
+        return is_isolated(self.layout.state)
 
     @property
     def database(self) -> Path:

@@ -305,7 +305,10 @@ async def serve_standalone(
         content = pki.kubeconfig_of(alone.pki.ca_cert, alone.pki.admin, address)
         write_atomically(alone.kubeconfig, yaml.safe_dump(content, sort_keys=False))
         say(f"API server ready at {address}; administrator: KUBECONFIG={alone.kubeconfig}")
-        if alone.controllers or alone.scheduler:
+        if config.isolated:
+            say("No node or controller of this isolated copy runs before `navarch backup activate`.")
+            await done_before(stop_event, until_lost(store))
+        elif alone.controllers or alone.scheduler:
             lease = CONTROLLERS if alone.controllers else "kube-scheduler"
             await done_before(stop_event, lead(api.server, store, work, lease))
         elif await done_before(stop_event, work()):

@@ -24,7 +24,7 @@ from navarch.cluster.apiserver_files import AccessFiles, with_front_proxy
 from navarch.cluster.component_server import Serving
 from navarch.cluster.config import NODE_PORT_RANGE, ClusterConfig
 from navarch.cluster.controlplane import ApiProcess, ControlPlane, ServingConfig, done_before
-from navarch.cluster.leadership import lead
+from navarch.cluster.leadership import lead, until_lost
 from navarch.cluster.own_store import open_own
 from navarch.history import config as history
 from navarch.host.files import exclusively
@@ -52,6 +52,7 @@ def server_config(config: ClusterConfig, paths: pki.Paths, number: int = 1) -> A
         },
         features=features.parse(config.feature_gates, config.runtime_config, config.kubernetes_version),
         service_cidrs=config.spec.service_cidrs,
+        isolated=config.is_isolated,
         node_port_range=NODE_PORT_RANGE,
         advertise_address=config.api_address,
         free_node_ports=config.free_node_ports,
@@ -122,7 +123,10 @@ class ControlPlaneProcess:
             tasks.create_task(self._keep_fresh(api, plane))
             if config.is_balanced:
                 tasks.create_task(twin.run(api, config, number))
-            await lead(api.server, api.store, lambda: self._lead(api, plane), identity=config.plane_name(number))
+            if self._server_config.isolated:  # controllers would evict the pods of nodes that cannot come
+                await until_lost(api.store)
+            else:
+                await lead(api.server, api.store, lambda: self._lead(api, plane), identity=config.plane_name(number))
 
     async def _serve_components(self, plane: ControlPlane) -> None:
         paths, ports = self._paths, self._ports

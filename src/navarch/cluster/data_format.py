@@ -19,6 +19,10 @@ from navarch.host.files import write_atomically
 CURRENT = 3
 FILE = "format.json"
 DATABASE = "store.db"
+RESTORING = "restore-unfinished"
+"""A file that is there while a folder may be half old and half restored."""
+WITHHELD = "withheld-pki"
+"""Where an isolated copy keeps the authorities of its cluster, while it works with new ones."""
 
 
 def _separate_nodes(folder: Path) -> None:
@@ -82,10 +86,21 @@ def check(folder: Path) -> int:
     return number
 
 
+def is_isolated(folder: Path) -> bool:
+    """Whether the folder was restored, and nobody has said yet that the old cluster is gone."""
+    return (folder / WITHHELD).exists()
+
+
+def refuse_half_restored(folder: Path) -> None:
+    if (folder / RESTORING).exists():
+        raise FormatError(f"a restore into {folder} has not ended; run `navarch backup restore` again")
+
+
 def prepare(folder: Path) -> None:
     """Brings the folder to the current format, and notes that in it: before anything else there is read or written.
 
     Raises FormatError where it is newer, or where another process uses it while it has to change."""
+    refuse_half_restored(folder)
     number = check(folder)
     if number < CURRENT:
         _migrate(folder, number)

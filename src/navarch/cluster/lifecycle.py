@@ -48,6 +48,7 @@ def ensure(place: MachineLayout, asked: options.Options, progress: Progress, ret
     """Brings the cluster up as asked. One that is new and does not come up is taken away again, unless `retain`ed.
 
     Raises ClusterError."""
+    data_format.refuse_half_restored(place.state)
     config = state.load(place)
     if config is None:
         if state.bereft(place):
@@ -121,13 +122,14 @@ def up(config: ClusterConfig, progress: Progress, through: Sequence[str] = ()) -
     """Brings the cluster up, or what is missing of it; changes nothing of one that runs.
 
     `through` are the members of etcd by which a machine joins."""
-    layout, nodes = config.layout, config.nodes
+    layout, nodes = config.layout, config.nodes[:1] if config.is_isolated else config.nodes
     front = processes.BALANCER if config.is_balanced else processes.CONTROL_PLANE
     _judge_ports(layout, front, {"API server": config.api_port}, config.bind_address)
     for number, member in zip(config.planes, processes.MEMBERS if config.has_own_etcd else (), strict=False):
         own = layout.plane(number)
         _judge_ports(layout, member, {"etcd": own.etcd, "etcd's peers": own.etcd_peer}, LOOPBACK)
-    prepare_machine(layout, progress)
+    if not config.is_isolated:
+        prepare_machine(layout, progress)
     with progress.step("certificates and configuration"):
         pki.ensure(config)
         for node in nodes:
@@ -141,16 +143,23 @@ def up(config: ClusterConfig, progress: Progress, through: Sequence[str] = ()) -
         with progress.step("etcd ready", "the members of etcd"):
             etcd_members.complete(config, through)
     wait_for_planes(config, progress)
-    api = AdminApi.of(config)
-    wait_for_nodes(nodes, api, progress)
-    with contextlib.suppress(OSError):  # it only fills the column ROLES
-        api.request("PATCH", f"/api/v1/nodes/{config.node_name}", {"metadata": {"labels": {CONTROL_PLANE_ROLE: ""}}})
-    load_images(nodes, progress)
+    if config.is_isolated:
+        progress.say("No node or controller of this isolated copy runs before `navarch backup activate`.")
+    else:
+        _complete_nodes(config, progress)
     with progress.step("kubeconfig") as step:
         admin = pki.admin_kubeconfig(config)
         path = kubeconfig.add_to_user_file(config, admin)
         kubeconfig.remember_copy(config, path, admin)
         step.notes.append(f"context {kubeconfig.context_name(config)} in {path}")
+
+
+def _complete_nodes(config: ClusterConfig, progress: Progress) -> None:
+    api = AdminApi.of(config)
+    wait_for_nodes(config.nodes, api, progress)
+    with contextlib.suppress(OSError):  # it only fills the column ROLES
+        api.request("PATCH", f"/api/v1/nodes/{config.node_name}", {"metadata": {"labels": {CONTROL_PLANE_ROLE: ""}}})
+    load_images(config.nodes, progress)
 
 
 def prepare_machine(layout: MachineLayout, progress: Progress) -> None:

@@ -11,7 +11,7 @@ import sys
 from collections.abc import Mapping
 from pathlib import Path
 
-from navarch.cluster import state, systemd
+from navarch.cluster import data_format, state, systemd
 from navarch.host.platform import SEARCH_PATH, hybrid_cgroup_mount, program
 from navarch.host.supervisor import Child, Process, supervise
 from navarch.kernel import namespaces
@@ -49,7 +49,8 @@ def parts_of(layout: MachineLayout) -> tuple[str, ...]:
     members = [name for name in MEMBERS if etcd_file(layout, name).exists()]
     kept = config or node_config.load(layout)
     balancer = [BALANCER] if kept and kept.spec.balancer_port and not layout.is_local_node else []
-    return CONTAINERD, *members, *balancer, *PLANES[: config.control_planes if config else 0], NODE
+    control = *members, *balancer, *PLANES[: config.control_planes if config else 0]
+    return control if data_format.is_isolated(layout.state_root / layout.name) else (CONTAINERD, *control, NODE)
 
 
 def child(node: NodeConfig, name: str) -> Child:

@@ -19,16 +19,23 @@ def judge_change(config: ClusterConfig, wanted: ClusterConfig) -> None:
     """Refuses a store without objects. The cluster's own etcd is started for that, and stays to be filled. Raises ClusterError."""
     wanted = replace(wanted, control_planes=1)
     if wanted.has_own_etcd:
-        pki.ensure_etcd(wanted)
-        etcd_members.resume(wanted)
-        processes.child(wanted.nodes[0], processes.ETCD).adopt_or_start()
-        etcd_members.complete(wanted)
+        start_own_etcd(wanted)
     if is_empty(wanted.store_address):
         copy = shlex.join(["navarch", "store", "copy", str(config.store_address), str(wanted.store_address)])
         raise ClusterError(
             f"--store: that store is empty, so cluster {config.name} would lose all its objects. "
             f"Copy them, and then run this again:\n{copy}"
         )
+
+
+def start_own_etcd(config: ClusterConfig) -> engines.StoreAddress:
+    """Starts the first member alone, and returns its address. The supervisor adopts it later."""
+    config = replace(config, control_planes=1)
+    pki.ensure_etcd(config)
+    etcd_members.resume(config)
+    processes.child(config.nodes[0], processes.ETCD).adopt_or_start()
+    etcd_members.complete(config)
+    return config.store_address
 
 
 def is_empty(address: engines.StoreAddress) -> bool:

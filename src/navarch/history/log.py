@@ -7,7 +7,7 @@ as they lay in the store, so sealed ones stay sealed. Everything here blocks; an
 from __future__ import annotations
 
 import sqlite3
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from contextlib import closing
 from pathlib import Path
 from typing import Any, Literal, NamedTuple
@@ -153,7 +153,18 @@ class Log:
         query = "SELECT DISTINCT key FROM changes WHERE revision > ? AND revision <= ?"
         return [key for (key,) in self._db.execute(query, (after, until))]
 
+    def rows(self, span: Span) -> Iterable[tuple[Any, ...]]:
+        """Returns all that is kept of the changes in a span, for `load`."""
+        query = "SELECT * FROM changes WHERE revision > ? AND revision <= ? ORDER BY rowid"
+        return self._db.execute(query, (span.first, span.last))
+
     # -- writing
+
+    def load(self, span: Span, rows: Iterable[tuple[Any, ...]]) -> None:
+        """Fills a new log with the rows of another."""
+        with self._db:
+            self._db.executemany("INSERT INTO changes VALUES (?,?,?,?,?,?,?,?,?,?)", rows)
+            self._db.execute("INSERT INTO span VALUES (?, ?, ?)", span)
 
     def append(self, events: Sequence[Event], covered: Span, now: float, budget: HistoryConfig) -> None:
         """Adds the events of a span, and forgets what exceeds the budget. A span that does not join the log's leaves a gap."""

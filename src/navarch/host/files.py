@@ -33,6 +33,15 @@ def write_atomically(path: Path, data: str | bytes, mode: int = 0o600) -> None:
         raise
 
 
+def sync_folder(folder: Path) -> None:
+    """Makes the names in a folder outlast a power cut."""
+    descriptor = os.open(folder, os.O_RDONLY)
+    try:
+        os.fsync(descriptor)
+    finally:
+        os.close(descriptor)
+
+
 def write_if_changed(path: Path, data: bytes, mode: int = 0o600) -> None:
     """Writes atomically, but leaves a file alone that has the data already."""
     if not path.exists() or path.read_bytes() != data:

@@ -113,15 +113,15 @@ async def _fill_etcd(address: EtcdAddress, batches: AsyncIterable[list[Write]], 
             own = await etcd.range(OWN, "", 0, everything.revision)
             if len(everything.kvs) + everything.remaining > len(own.kvs):
                 raise NotEmptyError(address)
-            above = max(above, int(mark.value) if mark else 0)
+            above = max(above, everything.revision + (int(mark.value) if mark else 0))
         last = await etcd.commit([Write(OFFSET, UNFINISHED, mark.mod_revision if mark else 0)], b"", None)
-        fence = Fence(OFFSET, last)
+        fence, offset = Fence(OFFSET, last), max(above + 1 - last, 0)
         while left := [kv.key for kv in (await etcd.range("", "", BATCH_KEYS, 0)).kvs if kv.key != OFFSET]:
             last = await etcd.commit([Write(key, None) for key in left], b"", fence)
         async for batch in batches:
             last = await etcd.commit(batch, b"", fence)
         await etcd.compact(last)
-        ending = [Write(OFFSET, b"%d" % above), Write(COMPACTED, b"%d" % (above + last))]
-        return above + await etcd.commit(ending, b"", fence)
+        ending = [Write(OFFSET, b"%d" % offset), Write(COMPACTED, b"%d" % (offset + last))]
+        return offset + await etcd.commit(ending, b"", fence)
     finally:
         await etcd.close()

@@ -1,0 +1,206 @@
+"""`navarch backup` with the data folder of a server that runs."""
+
+from __future__ import annotations
+
+import importlib
+import os
+import shutil
+import time
+from collections.abc import Collection, Generator
+from dataclasses import dataclass, replace
+from datetime import UTC, datetime
+from pathlib import Path
+
+import pytest
+from click.testing import CliRunner
+from tests.support.processes import Processes
+
+from navarch.cli.main import cli
+from navarch.cluster import data_format
+from navarch.cluster.backup import moments
+from navarch.cluster.backup.repository import Manifest, Repository
+from navarch.cluster.backup.sealing import Key
+from navarch.cluster.backup.storage import Folder
+from navarch.cluster.errors import ClusterError
+from navarch.store import sqlitefile
+
+CONFIG_MAPS = "/api/v1/namespaces/default/configmaps"
+
+
+@dataclass(frozen=True)
+class Backups:
+    server: Processes
+    where: str
+    key: Path
+    early_revision: str
+    early_time: str
+    """When there was the ConfigMap `early`, and not yet `late`."""
+
+    def run(self, verb: str, *more: object, status: int = 0) -> str:
+        words = [] if verb == "activate" else [self.where, "--key-file", self.key]
+        with pytest.MonkeyPatch.context() as patch:
+            patch.setattr(os, "nice", abs)  # it would slow all later tests
+            done = CliRunner().invoke(cli, ["backup", verb, *map(str, (*words, *more))], catch_exceptions=False)
+        assert done.exit_code == status, done.output
+        return done.output
+
+    def create(self, *more: object, status: int = 0) -> str:
+        return self.run("create", "--data-dir", self.server.directory, *more, status=status)
+
+    def repository(self) -> Repository:
+        return Repository(Folder(Path(self.where)), Key(self.key))
+
+
+@pytest.fixture(scope="module")
+def original(tmp_path_factory: pytest.TempPathFactory) -> Generator[Backups]:
+    server, folder = Processes(tmp_path_factory.mktemp("original")), tmp_path_factory.mktemp("kept")
+    try:
+        server.api_server()
+        server.kubectl("create", "secret", "generic", "password", "--from-literal=a=b")
+        revision = server.kubectl("create", "configmap", "early", "-o=jsonpath={.metadata.resourceVersion}")
+        made = Backups(server, str(folder / "backups"), folder / "key", revision, datetime.now(UTC).isoformat())
+        server.kubectl("delete", "configmap", "early")
+        server.kubectl("create", "configmap", "late")
+        assert "is a new key" in made.create()
+        yield made
+    finally:
+        server.stop()
+
+
+@pytest.fixture
+def backups(original: Backups, tmp_path: Path) -> Backups:
+    return replace(original, where=str(shutil.copytree(original.where, tmp_path / "backups")))
+
+
+@pytest.fixture
+def copy(tmp_path: Path) -> Generator[Processes]:
+    yield (made := Processes(tmp_path / "copy"))
+    made.stop()
+
+
+def config_maps(folder: Path) -> list[str]:
+    keys = sqlitefile.summary(folder / "store.db").heads
+    return [key.rpartition("/")[2] for key in keys if "/configmaps/default/" in key]
+
+
+def content(folder: Path) -> dict[Path, bytes]:
+    return {path: path.read_bytes() for path in folder.rglob("*") if path.is_file()}
+
+
+def test_a_copy_is_isolated_until_it_takes_over_and_old_revisions_are_gone(backups: Backups, copy: Processes) -> None:
+    def asked_by_old_admin() -> str:
+        server = copy.kubectl("config", "view", "-o=jsonpath={.clusters[0].cluster.server}")
+        old = "--kubeconfig", str(backups.server.kubeconfig), "--server", server, "--insecure-skip-tls-verify"
+        return copy.kubectl("get", "--raw", f"{CONFIG_MAPS}/late", *old, check=False)
+
+    seen = backups.server.kubectl("create", "namespace", "lost", "-o=jsonpath={.metadata.resourceVersion}")
+    backups.run("restore", "--data-dir", copy.directory)
+    copy.api_server()
+    assert copy.get("secret", "password")["data"] == {"a": "Yg=="}
+    assert "ConfigMap" not in asked_by_old_admin()
+    assert "isolated copy" in backups.run("create", "--data-dir", copy.directory, status=1)
+    assert "stop that first" in backups.run("activate", "--data-dir", copy.directory, status=1)
+    copy.stop()
+    backups.run("activate", "--data-dir", copy.directory)
+    copy.api_server()
+    assert "ConfigMap" in asked_by_old_admin()
+    assert '"code":410' in copy.kubectl("get", "--raw", f"{CONFIG_MAPS}?watch=1&resourceVersion={seen}")
+
+
+def test_each_restore_is_of_its_moment_and_ahead_of_the_last(backups: Backups, tmp_path: Path) -> None:
+    last = 0
+    for at, names in ((backups.early_revision, ["early"]), ("", ["late"]), (backups.early_time, ["early"])):
+        backups.run("restore", "--data-dir", folder := tmp_path / str(last), *(["--at", at] if at else []))
+        found = sqlitefile.summary(folder / "store.db")
+        assert config_maps(folder) == names and min(head.revision for head in found.heads.values()) > last
+        last = found.revision
+    assert "no backup has that moment" in backups.run("restore", "--data-dir", tmp_path, "--at", "48h", status=1)
+
+
+def test_a_wrong_clock_takes_no_revision_back(backups: Backups) -> None:
+    (backup,) = backups.repository().readable()
+    seen = moments.revision_ahead(backup, 0, backup.time + 3600)
+    assert moments.revision_ahead(backup, seen, backup.time + 60) > seen
+    with pytest.raises(ClusterError, match="clock"):
+        moments.revision_ahead(backup, 0, 0)
+
+
+def test_damage_to_any_file_is_refused_and_what_is_there_stays(backups: Backups, copy: Processes) -> None:
+    restore = "--data-dir", copy.directory, "--at", backups.early_revision, *backups.repository().ids()
+    backups.run("restore", *restore)
+    before, files = content(copy.directory), content(Path(backups.where))
+    assert "--replace" in backups.run("restore", *restore, status=1)
+    for path, data in files.items():
+        another = next(each for each in files.values() if each != data)
+        for damaged in (b"", data[:-1], data[:50] + bytes([data[50] ^ 1]) + data[51:], another):
+            path.write_bytes(damaged)
+            assert "damaged or cut short" in backups.run("verify", status=1)
+            assert "damaged or cut short" in backups.run("restore", *restore, "--replace", status=1)
+        path.write_bytes(data)
+    next(Path(backups.where).glob("chunks/*")).unlink()
+    assert "is missing" in backups.run("restore", *restore, "--replace", status=1)
+    assert content(copy.directory) == before
+
+
+def test_another_key_cluster_or_format_is_refused(backups: Backups, tmp_path: Path) -> None:
+    wrong = replace(backups, key=tmp_path / "wrong")
+    wrong.key.write_text("0" * 64)
+    for said in (wrong.create(status=1), *(wrong.run(verb, status=1) for verb in ("ls", "verify", "restore"))):
+        assert "is not the key" in said
+    repository = backups.repository()
+    later = replace(repository.readable()[0], time=time.time(), data_format=99, version="9.0")
+    with pytest.raises(ClusterError, match="another cluster"):
+        repository.add(lambda _: replace(later, cluster="another"))
+    repository.add(lambda _: later)
+    assert "needs Navarch 9.0" in backups.run("restore", "--data-dir", tmp_path / "new", status=1)
+
+
+def test_no_server_starts_on_a_restore_that_broke_off(backups: Backups, copy: Processes) -> None:
+    folder, rename = copy.directory, Path.rename
+
+    def failing(path: Path, target: Path) -> Path:
+        if target == folder / "store.db":
+            raise OSError("the disk fails")
+        return rename(path, target)
+
+    backups.run("restore", "--data-dir", folder, "--at", backups.early_revision)
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(Path, "rename", failing)
+        with pytest.raises(OSError, match="the disk fails"):
+            backups.run("restore", "--data-dir", folder, "--replace")
+    with pytest.raises(data_format.FormatError, match="has not ended"):
+        data_format.prepare(folder)
+    backups.run("restore", "--data-dir", folder)
+    data_format.prepare(folder)
+    (aside,) = folder.glob("replaced-*/store.db")
+    assert (config_maps(aside.parent), config_maps(folder)) == (["early"], ["late"])
+
+
+def test_little_is_written_again_and_pruning_spares_a_backup_under_way(backups: Backups) -> None:
+    repository = backups.repository()
+    (first,) = repository.readable()
+    records = [(f"/registry/{number}", bytes(10_000)) for number in range(1000)]
+    unused = repository.write_records(records, ())
+
+    def write_chunks(present: Collection[str]) -> Manifest:
+        assert not repository.forget([first.id])
+        return replace(first, time=time.time(), objects=repository.write_records(records[1:], present))
+
+    whole = repository.written
+    second = repository.add(write_chunks)
+    assert repository.written - whole < whole / 3 and unused[0] not in second.chunks
+    assert repository.forget([]) and repository.storage.names("chunks") == sorted(second.chunks)
+    assert backups.run("verify") == f"{second.id}  whole\n"
+
+
+def test_backups_lie_in_s3(original: Backups, tmp_path: Path) -> None:
+    moto, boto3 = map(importlib.import_module, ("moto", "boto3"))
+    backups = replace(original, where="s3://bucket/of/ours")
+    with moto.mock_aws():
+        assert "bucket does not exist" in backups.create(status=1)
+        boto3.client("s3", region_name="us-east-1").create_bucket(Bucket="bucket")
+        ids = [backups.create("--keep", 2).split()[1].rstrip(":") for _ in range(3)]
+        assert [line.split()[0] for line in backups.run("ls").splitlines()[1:]] == ids[1:]
+        backups.run("verify")
+        backups.run("restore", "--data-dir", tmp_path)
+    assert config_maps(tmp_path) == ["late"]
