@@ -288,7 +288,11 @@ async def serve_standalone(
     import yaml  # lazily: a cluster's control plane never writes one
 
     world = RealWorld()
-    store = await open_own(alone.store, alone.pki.ca_cert.read_bytes(), world) if alone.store else MemoryStore()
+    store = (
+        await open_own(alone.store, alone.pki.ca_cert.read_bytes(), world, config.isolated)
+        if alone.store
+        else MemoryStore()
+    )
     api = await ApiProcess.start(serving, config, store, world)
     plane = ControlPlane(api.server)
     nodes = alone.nodes(api.server) if alone.nodes else None

@@ -101,7 +101,7 @@ class ControlPlaneProcess:
             etcd_socket=config.etcd_socket_path,
         )
         address = config.own_etcd(self._number) if config.has_own_etcd else config.store_address
-        store = await open_own(address, self._paths.ca_cert.read_bytes(), self._world)
+        store = await open_own(address, self._paths.ca_cert.read_bytes(), self._world, config.is_isolated)
         api = await ApiProcess.start(serving, self._server_config, store, self._world, self._publish)
         log.info("API server ready at port %d", api.port)
         plane = ControlPlane(api.server)

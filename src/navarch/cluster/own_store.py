@@ -14,14 +14,16 @@ OWNER = f"{OWN}cluster"
 OF_UPSTREAM = "/registry/namespaces/kube-system"
 
 
-async def open_own(address: StoreAddress, ca_pem: bytes, world: World) -> Store:
-    """Raises ConnectionError, with one sentence for the user."""
+async def open_own(address: StoreAddress, ca_pem: bytes, world: World, isolated: bool = False) -> Store:
+    """An isolated copy leaves its etcd unclaimed, since its authority will change.
+
+    Raises ConnectionError, with one sentence for the user."""
     try:
         store = await open_store(address, world)
         if isinstance(address, Path):
             return store
         try:
-            await _claim(store, ca_pem)
+            await _claim(store, ca_pem, isolated)
         except BaseException:
             await store.close()
             raise
@@ -30,13 +32,15 @@ async def open_own(address: StoreAddress, ca_pem: bytes, world: World) -> Store:
     return store
 
 
-async def _claim(store: Store, ca_pem: bytes) -> None:
+async def _claim(store: Store, ca_pem: bytes, isolated: bool) -> None:
     from cryptography import x509  # lazily: most servers start without
 
     if await store.get(OF_UPSTREAM):
         raise ConnectionError(
             "this etcd is a kube-apiserver's; `navarch store copy` carries its objects over to another"
         )
+    if isolated and not await store.get(OWNER):
+        return
     authorities = x509.load_pem_x509_certificates(ca_pem)
     ours = [x509.SubjectKeyIdentifier.from_public_key(each.public_key()).digest.hex().encode() for each in authorities]
     with suppress(ConflictError):
