@@ -104,6 +104,8 @@ def create(
         folder, address = config.layout.state, config.store_address
     if any(key_file.resolve().is_relative_to(each.resolve()) for each in (Path(where), folder)):
         raise click.UsageError("--key-file: keep the key apart from both the backups and the cluster's data")
+    if "://" not in where and Path(where).resolve().is_relative_to(folder.resolve()):
+        raise click.UsageError(f"backups inside {folder} would be lost with it; choose another place")
     os.nice(10)  # the API server comes first
     with _explained():
         if not key_file.exists() and not storage.at(where).names("backups"):

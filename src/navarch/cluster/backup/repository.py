@@ -31,7 +31,7 @@ Record = tuple[Any, ...]
 """Its first field decides whether a chunk ends with it."""
 CHUNK_BYTES = 512 << 10
 """On average; the largest have four times as much, and one record."""
-THREADS = 4
+READERS = 4
 ID = re.compile(r"\d{8}-\d{6}-\d{6}")
 CHUNK = re.compile(r"[0-9a-f]{40}|\.[0-9a-f]{40}\.\w+")
 """Also one that a crash has left half written."""
@@ -110,7 +110,7 @@ class Repository:
 
     def records(self, chunks: Sequence[str]) -> Iterator[list[Record]]:
         """Yields the verified content of each chunk."""
-        for data in _overlapped(self._read, (f"chunks/{name}" for name in chunks)):
+        for data in _overlapped(self._read, (f"chunks/{name}" for name in chunks), READERS):
             yield msgpack.decode(data, type=list[Record])
 
     def verify(self, chunks: Sequence[str]) -> None:
@@ -146,7 +146,7 @@ class Repository:
             name = self._key.name_of(data)
             return name, 0 if name in present else self._write(f"chunks/{name}", data)
 
-        kept = list(_overlapped(keep, _chunks(records)))
+        kept = list(_overlapped(keep, _chunks(records), self.storage.writers))
         self.written += sum(size for _, size in kept)
         return [name for name, _ in kept]
 
@@ -202,12 +202,12 @@ def _chunks(records: Iterable[Record]) -> Iterator[bytes]:
         yield msgpack.encode(run)
 
 
-def _overlapped(work: Callable[[T], R], items: Iterable[T]) -> Iterator[R]:
+def _overlapped(work: Callable[[T], R], items: Iterable[T], count: int) -> Iterator[R]:
     """Maps in order, with a few items under way at once."""
-    with ThreadPoolExecutor(THREADS) as threads:
+    with ThreadPoolExecutor(count) as threads:
         under_way: deque[Future[R]] = deque()
         for item in items:
             under_way.append(threads.submit(work, item))
-            if len(under_way) > THREADS:
+            if len(under_way) > count:
                 yield under_way.popleft().result()
         yield from (each.result() for each in under_way)

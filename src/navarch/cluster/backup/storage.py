@@ -19,6 +19,9 @@ MAX_BYTES = 64 << 20
 class Storage(Protocol):
     """Files with names like `chunks/1f`. Calls raise OSError or ClusterError."""
 
+    writers: int
+    """How many write at once: enough to hide the waiting, and no more, since they take cores from the API server."""
+
     def names(self, folder: str) -> list[str]:
         """Returns the sorted names in a folder, without the folder's."""
         ...
@@ -43,6 +46,8 @@ def at(address: str) -> Storage:
 
 
 class Folder:
+    writers = 1
+
     def __init__(self, path: Path) -> None:
         self._path = path.absolute()
 
@@ -76,6 +81,8 @@ class Folder:
 
 class Bucket:
     """Credentials, region and endpoint are found as by every AWS client."""
+
+    writers = 4
 
     def __init__(self, address: str) -> None:
         self._address = address.rstrip("/")
