@@ -30,7 +30,7 @@ FRAMING = frozenset(("content-length", "transfer-encoding"))
 READ_LIMIT = 1 << 20
 """Bytes of a streamed answer that may wait for the reader."""
 HEAD_LIMIT = 1 << 20
-"""Bytes of a status line and headers."""
+"""Bytes of status lines and headers, or of trailers."""
 WHOLE_LIMIT = 64 << 20
 """Bytes of an answer that is read as a whole. Pods, webhooks and nodes are asked, too, and may never end."""
 
@@ -107,6 +107,7 @@ class Channel(asyncio.Protocol):
         if self._parser is None:
             self._transport.abort()  # bytes that nobody asked for
             return
+        self._head_size += len(data)
         try:
             self._parser.feed_data(data)
         except httptools.HttpParserUpgrade as upgrade:
@@ -116,15 +117,18 @@ class Channel(asyncio.Protocol):
                 self.on_body(rest)
         except httptools.HttpParserError as error:
             self._broken(f"not an HTTP answer: {error}")
-        if self._head and not self._head.done():
-            self._head_size += len(data)
-            if self._head_size > HEAD_LIMIT:
-                self._broken(f"the answer's headers are longer than {HEAD_LIMIT} bytes")
+        if self._head_size > HEAD_LIMIT:
+            self._broken(f"the answer's headers are longer than {HEAD_LIMIT} bytes")
 
     def _broken(self, why: str) -> None:
+        self._keep_alive = False
         if self._head and not self._head.done():
             self._head.set_exception(ConnectionError(why))
         self._transport.abort()
+
+    def on_message_begin(self) -> None:
+        if self._complete:
+            raise ConnectionError("a second answer to one request")  # stops the parser
 
     def on_header(self, name: bytes, value: bytes) -> None:
         key, text = name.decode("latin-1").lower(), value.decode("latin-1")
@@ -138,16 +142,21 @@ class Channel(asyncio.Protocol):
         self._keep_alive = bool(self._parser.should_keep_alive())  # it forgets when the answer ends
         if self._parser.get_status_code() == 101:
             self._upgraded = True
-        if self._parser.get_status_code() >= 101:
+        if self._upgraded or self._is_final():
             if self._bodiless:
                 self._complete = True
             self._got_head()
+
+    def _is_final(self) -> bool:
+        """Whether this is the answer itself, and not one like `100 Continue` that comes before it."""
+        return self._parser.get_status_code() >= 200
 
     def _got_head(self) -> None:
         if self._head and not self._head.done():
             self._head.set_result(self._parser.get_status_code())
 
     def on_body(self, body: bytes) -> None:
+        self._head_size = 0
         self._chunks.append(body)
         self._size += len(body)
         self._arrived.set()
@@ -155,7 +164,7 @@ class Channel(asyncio.Protocol):
             self._transport.pause_reading()
 
     def on_message_complete(self) -> None:
-        if not self._upgraded:
+        if not self._upgraded and self._is_final():
             self._complete = True
             self._arrived.set()
 
@@ -281,10 +290,12 @@ class Pool:
         repeatable: bool = False,
         reachable: Reachable | None = None,
         whole: int = WHOLE_LIMIT,
+        reuse: bool = True,
     ) -> None:
         """`repeatable`: every request, not only GET, may be sent again where a kept connection breaks. `reachable` is asked
         about the host's addresses before any is dialled; None: all may be. `whole`: how long answers may be that are read as
-        a whole."""
+        a whole. Without `reuse` each request has a connection of its own."""
+        self._idle_limit = IDLE_LIMIT if reuse else 0
         self.whole = whole
         self.host, self.port = host, port
         self._repeatable = repeatable
@@ -318,8 +329,9 @@ class Pool:
         self, method: str, path: str, headers: Headers, body: bytes = b""
     ) -> tuple[Answer, Tunnel | None]:
         """Asks for an upgrade: (answer without body, tunnel), or (the whole refusal, None)."""
+        head = self._head(method, path, headers, body)
         channel = await self._connect()
-        status, answered = await channel.send(self._head(method, path, headers, body), body)
+        status, answered = await self._ask(channel, head, body)
         if status == 101:
             return Answer(status, answered, b""), ChannelTunnel(channel)
         try:
@@ -328,7 +340,7 @@ class Pool:
             channel.close()
 
     def give_back(self, channel: Channel) -> None:
-        if channel.reusable and channel.generation == self._generation and len(self._idle) < IDLE_LIMIT:
+        if channel.reusable and channel.generation == self._generation and len(self._idle) < self._idle_limit:
             channel.rest()
             self._idle[channel] = asyncio.get_running_loop().call_later(IDLE_SECONDS, self._drop, channel)
         else:
@@ -401,12 +413,15 @@ class Pool:
         return await self._dial(addresses[-1])
 
     def _head(self, method: str, path: str, headers: Headers, body: bytes) -> bytes:
-        lines = [f"{method} {path} HTTP/1.1\r\nHost: {host_port(self.host, self.port)}\r\n"]
+        lines = [f"{method} {path} HTTP/1.1\r\n", f"Host: {host_port(self.host, self.port)}\r\n"]
         for name, value in headers.items():
             lines += [f"{name}: {one}\r\n" for one in ((value,) if isinstance(value, str) else value)]
         if body or method in ("POST", "PUT", "PATCH"):
             lines.append(f"Content-Length: {len(body)}\r\n")
-        return "".join([*lines, "\r\n"]).encode("latin-1")
+        head = "".join(lines)
+        if not head.count("\r") == head.count("\n") == len(lines):
+            raise ConnectionError("the request has a line break in its path or in a header")
+        return f"{head}\r\n".encode("latin-1")
 
 
 async def relay(one: Tunnel, other: Tunnel) -> None:

@@ -65,8 +65,9 @@ class Pools:
         if pool is None:
             if len(self._pools) >= POOLS:
                 self._pools.popitem(last=False)[1].close()
+            # A pod may take a body for a second request, and its answer to that would go to the next user.
             pool = self._pools[key] = Pool(
-                host, port, self._context(trust) if trust else None, reachable=self._reachable
+                host, port, self._context(trust) if trust else None, reachable=self._reachable, reuse=trust == "kubelet"
             )
         self._pools.move_to_end(key)
         return pool
