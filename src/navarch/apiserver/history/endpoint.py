@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import re
+from weakref import WeakValueDictionary
 
 from navarch.api.kind import Kind
 from navarch.apiserver.core import Core
@@ -21,13 +22,14 @@ from navarch.machinery.types import GroupResource, Obj
 from navarch.store.interface import CompactedError, Write
 
 AT_ONCE = 2
-"""Requests that are worked on; each may hold many objects."""
+"""Requests that are worked on, one for each user; each may hold many objects."""
 
 
 class HistoryEndpoint:
     def __init__(self, core: Core, recorder: Recorder) -> None:
         self._core, self._recorder = core, recorder
         self._turns = asyncio.Semaphore(AT_ONCE)
+        self._users: WeakValueDictionary[str, asyncio.Lock] = WeakValueDictionary()
         self._answers = {
             ("GET", "changes"): _changes,
             ("GET", "object"): _object,
@@ -42,7 +44,9 @@ class HistoryEndpoint:
             raise errors.path_not_found()
         if request.constraint:
             raise errors.StatusError(403, "Forbidden", "constrained impersonation does not reach history")
-        async with self._turns:
+        if "system:nodes" in request.user.groups:  # a pod could name any Secret that its namespace ever had
+            raise errors.StatusError(403, "Forbidden", "nodes may not read history")
+        async with self._users.setdefault(request.user.name, asyncio.Lock()), self._turns:
             await self._recorder.flush()
             span = await self._recorder.run(Log.span)
             try:
@@ -101,7 +105,8 @@ async def _diff(past: Past, request: Request) -> Obj:
 async def _undo(past: Past, request: Request) -> Obj:
     wanted, namespace = await _selection(past, request)
     named, since = wanted.keys if request.param("name") else "", request.param("since")
-    planner = Planner(past, named=named, force=request.param("force") == "true")
+    by_author = bool(wanted.user or wanted.session or request.param("last") == "true")
+    planner = Planner(past, named=named, by_author=by_author, force=request.param("force") == "true")
     if since and wanted.after < past.span.first:
         raise past.span.too_old()
     if request.param("last") == "true":

@@ -72,6 +72,7 @@ class Past:
         self._recorder = recorder
         self._bytes = 0
         self._listable: dict[Target, bool] = {}
+        self._horizons: dict[tuple[GroupResource, str], int] = {}
 
     async def revision(self, moment: str) -> int:
         """Reads a moment: a revision, an age such as `10m`, a time, `start` or `now`. Raises 400 and NotKeptError."""
@@ -85,12 +86,12 @@ class Past:
         return min(await self._recorder.run(lambda log: log.revision_at(time)), self.span.last)
 
     async def logged(self, wanted: Filter, keep: Callable[[Change], bool], limit: int = 0) -> list[Change]:
-        """Returns the newest changes that `keep` accepts, whether or not the user may see them. Raises 400 for too many."""
+        """Returns the newest changes that `keep` accepts, within the user's horizon. The caller authorizes. Raises 400 for too many."""
         wanted = wanted._replace(until=min(wanted.until, self.span.last))
         found: list[Change] = []
         row = NEWEST
         while page := await self._recorder.run(partial(Log.changes, wanted=wanted, limit=PAGE, before_row=row)):
-            found += filter(keep, page)
+            found += [each for each in page if keep(each) and each.revision >= await self._horizon(each.key)]
             if len(found) > MAX_CHANGES:
                 raise errors.bad_request(TOO_MUCH)
             if len(page) < PAGE or 0 < limit <= len(found):
@@ -123,9 +124,24 @@ class Past:
             self._listable[target] = has_objects and self.core.decide(target.attributes(self.user, "list")).allowed
         return self._listable[target]
 
+    async def _horizon(self, key: str) -> int:
+        """Returns the revision at which a key's past begins for the user.
+
+        Rights in a namespace reach back to its creation: an earlier one of that name may have been somebody else's."""
+        target = Target.of(key)
+        place = target.resource, target.scope
+        if place not in self._horizons:
+            everywhere = (Target(target.resource, "", "").attributes(self.user, verb) for verb in ("get", "list"))
+            if not target.scope or any(self.core.decide(each).allowed for each in everywhere):
+                self._horizons[place] = 0
+            else:
+                namespace = await self._recorder.store.get(Target(NAMESPACES, "", target.scope).keys)
+                self._horizons[place] = namespace.create_revision if namespace else NEWEST
+        return self._horizons[place]
+
     async def object(self, key: str, revision: int) -> Obj | None:
         """Returns an object as it was stored at a revision, or None. The caller authorizes. Raises NotKeptError."""
-        kv = await self._stored(key, revision)
+        kv = await self._stored(key, revision) if revision >= await self._horizon(key) else None
         if kv is None:
             return None
         self._bytes += len(kv.value)

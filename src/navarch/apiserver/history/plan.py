@@ -7,17 +7,20 @@ from collections.abc import Sequence
 from contextlib import suppress
 
 from navarch.api.kind import Kind
+from navarch.apiserver.admission.certificates import CONFIG_MAPS, REQUESTS
 from navarch.apiserver.history.past import NAMESPACES, Past, Target
 from navarch.apiserver.storage.watchcache import ROOT, resource_prefix
 from navarch.history.diff import content
 from navarch.history.log import Change, Filter, NotKeptError
 from navarch.history.undo import Edit, follows, is_system, undo
 from navarch.machinery import trees
+from navarch.machinery.deny_list import DENY_LIST
 from navarch.machinery.types import GroupResource, Obj
 
 DEFINITIONS = GroupResource("apiextensions.k8s.io", "customresourcedefinitions")
 CONTAINERS = (NAMESPACES, DEFINITIONS)
 """Their objects hold others, which are deleted with them."""
+REVOCATIONS = Target(CONFIG_MAPS, *DENY_LIST).keys
 NEEDED_FIRST = (
     "serviceaccounts",
     "secrets",
@@ -30,10 +33,12 @@ NEEDED_FIRST = (
 
 
 class Planner:
-    """Plans one undo. `named` is the key of an object that the user asked for, which counts even if it has a controller."""
+    """Plans one undo. `named` is the key of an object that the user asked for, which counts even if it has a controller.
 
-    def __init__(self, past: Past, *, named: str, force: bool) -> None:
-        self._past, self._named, self._force = past, named, force
+    With `by_author` so does all that the changes created: anybody can claim a controller for their object."""
+
+    def __init__(self, past: Past, *, named: str, by_author: bool, force: bool) -> None:
+        self._past, self._named, self._by_author, self._force = past, named, by_author, force
         self._kinds: dict[GroupResource, Kind] = {kind.group_resource: kind for kind in past.core.scheme.kinds}
 
     async def latest(self, changes: Sequence[Change]) -> list[Change]:
@@ -59,16 +64,18 @@ class Planner:
             try:
                 step = await self._step(key, own, chosen)
             except NotKeptError as error:
-                step = {"before": None, "after": None, "conflicts": [str(error)]}
+                step = _refusal(str(error))
             if step and (step["conflicts"] or step["before"] != step["after"]):
                 steps.append(Target.of(key).tree() | step)
         return sorted(steps, key=_rank)
 
     async def _step(self, key: str, changes: list[Change], chosen: set[Change]) -> Obj | None:
         edits = [await self._edit(change) for change in changes]
-        edits = [edit for edit in edits if edit.before != edit.after and (key == self._named or not follows(edit))]
+        edits = [edit for edit in edits if edit.before != edit.after and self._counts(key, edit)]
         if not edits:
             return None
+        if key == REVOCATIONS and key != self._named:
+            return _refusal("revocations are taken back only if you name this object")
         stored = await self._past.object(key, self._past.span.last)
         current, kind = self._content(key, stored), self._kinds.get(Target.of(key).resource)
         api_version = trees.get(stored or edits[0].before, "apiVersion")
@@ -76,8 +83,13 @@ class Planner:
         created = next((change for change in changes if change.action == "create"), None)
         in_use = bool(stored and created and await self._in_use(created, chosen))
         wanted, conflicts = await asyncio.to_thread(undo, edits, current, schema, in_use=in_use, force=self._force)
+        if wanted and not stored and Target.of(key).resource == REQUESTS:
+            return _refusal("it would ask for a certificate in your name")
         identity = {name: stored["metadata"][name] for name in ("uid", "resourceVersion")} if stored else {}
         return {"before": current, "after": wanted, "conflicts": conflicts, "preconditions": identity}
+
+    def _counts(self, key: str, edit: Edit) -> bool:
+        return key == self._named or (self._by_author and edit.before is None) or not follows(edit)
 
     async def _edit(self, change: Change) -> Edit:
         key, revision = change.key, change.revision
@@ -118,6 +130,10 @@ class Planner:
             if namespace in ("", Target.of(key).namespace) and await past.object(key, past.span.last):
                 return True
         return False
+
+
+def _refusal(why: str) -> Obj:
+    return {"before": None, "after": None, "conflicts": [why]}
 
 
 def _inside(container: Target) -> tuple[str, str]:
