@@ -69,6 +69,8 @@ async def test_a_token_adds_a_node_but_takes_none_over(server: ApiServer, tmp_pa
     [
         ("b", "192.0.2.1", "belongs to the API server"),
         ("kubernetes", "192.0.2.3", "belongs to the API server"),
+        ("KUBERNETES", "192.0.2.3", "no valid name"),
+        ("kubernetes.", "192.0.2.3", "no valid name"),
         ("b", "192.0.2.2", "belongs to node a"),
         ("b", "10.96.0.1", "lies in 10.96.0.0/16"),
         ("b", "::ffff:10.96.0.1", "where no node is"),

@@ -16,6 +16,7 @@ from navarch.api.objects import node_addresses
 from navarch.client.resources import CERTIFICATE_REQUESTS, NODES
 from navarch.controllers.certificates.approver import approval, is_judged, request_keys
 from navarch.controlloop.plan import Caches, Plan, Watch
+from navarch.machinery.names import dns1123_subdomain
 from navarch.machinery.types import Key, Obj
 
 
@@ -70,6 +71,8 @@ def objection(observed: Observed) -> str:
     if requests.common_name(wanted) != spec["username"]:
         return f"{spec['username']} asks in the name of another"
     node = spec["username"].removeprefix(requests.NODE_PREFIX)
+    if dns1123_subdomain(node):  # clients would take KUBERNETES for kubernetes
+        return f"{node!r} is no valid name for a node"
     names, addresses = requests.names_and_addresses(wanted)
     if others := [name for name in names if name != node]:
         return f"{others[0]} is not the name of node {node}"
@@ -83,7 +86,7 @@ def objection(observed: Observed) -> str:
     } | dict.fromkeys(reserved.names, "the API server")
     if taken := next((each for each in (*names, *addresses) if each in holders), ""):
         return f"{taken} belongs to {holders[taken]}"
-    if "svc" in node.split(".")[2:] or "*" in node:
+    if "svc" in node.split(".")[2:]:
         return f"{node} could be the name of a Service"
     inside = [ipaddress.ip_network(cidr) for cidr in (*reserved.cidrs, "127.0.0.0/8", "::1/128", "::ffff:0:0/96")]
     unfit = [(each, cidr) for each in addresses for cidr in inside if ipaddress.ip_address(each) in cidr]
