@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import asyncio
-import shlex
 import subprocess
 from collections.abc import Generator
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
+from uuid import uuid4
 
 import pytest
 from tests.support.etcd import Etcd
@@ -14,9 +15,6 @@ from tests.support.harness import Cluster, Network, new_cluster, run, wait_for
 from tests.support.remains import remains
 
 from navarch.cluster import store_choice
-from navarch.machinery.clock import RealWorld
-from navarch.store import engines
-from navarch.store.interface import OWN, Write
 
 
 @pytest.fixture
@@ -26,20 +24,31 @@ def fresh(own_network: Network, archives: Path, tmp_path_factory: pytest.TempPat
     made.navarch("down", check=False)
 
 
-async def copy(source: str, target: str) -> None:
-    store = await engines.open_store(engines.parse(target), RealWorld())
-    async for page in engines.snapshot(engines.parse(source)):
-        await store.commit([Write(kv.key, kv.value, 0) for kv in page.kvs if not kv.key.startswith(OWN)])
-    await store.close()
+def move_under_writes(cluster: Cluster, store: str) -> None:
+    """Every write that was acknowledged is there afterwards, and no revision runs backwards."""
+    written: dict[str, int] = {}
+
+    def write() -> None:
+        name = f"m-{uuid4()}"
+        done = cluster.kubectl("create", "configmap", name, "-o=jsonpath={.metadata.resourceVersion}", check=False)
+        if done.returncode == 0:
+            written[name] = int(done.stdout)
+
+    write()
+    with ThreadPoolExecutor() as threads:
+        moving = threads.submit(cluster.up, "--store", store)
+        while not moving.done():
+            write()
+        moving.result()
+    write()
+    assert written.keys() <= {each["metadata"]["name"] for each in cluster.get("configmaps")["items"]}
+    assert len(written) > 1 and list(written.values()) == sorted(written.values())
 
 
-def test_a_cluster_moves_to_its_own_etcd_only_with_its_objects(fresh: Cluster) -> None:
+def test_a_running_cluster_moves_to_its_own_etcd_and_back(fresh: Cluster) -> None:
     fresh.up()
     fresh.kubectl("create", "secret", "generic", "kept")
-    refusal = fresh.navarch("up", "--store", "etcd", check=False).stderr
-    assert "that store is empty" in refusal and "navarch store copy" in refusal
-    asyncio.run(copy(*shlex.split(refusal.splitlines()[-1])[-2:]))
-    fresh.up("--store", "etcd")
+    move_under_writes(fresh, "etcd")
     fresh.get("secret", "kept")
     config = fresh.config
     etcd, pki = config.own_etcd(), config.pki
@@ -57,6 +66,8 @@ def test_a_cluster_moves_to_its_own_etcd_only_with_its_objects(fresh: Cluster) -
     assert run(
         *ask, f"--cert={pki}/admin.crt", f"--key={pki}/admin.key", "--command-timeout=1s", check=False
     ).returncode
+    move_under_writes(fresh, "embedded")
+    fresh.get("secret", "later")
     fresh.navarch("down")
     assert not remains(config.nodes[0])
 

@@ -68,7 +68,8 @@ def change(config: ClusterConfig, wanted: ClusterConfig, progress: Progress) -> 
     _judge_encryption(wanted.nodes[0])
     _judge_move(config, wanted, progress)
     if wanted.store != config.store:
-        store_choice.judge_change(config, wanted)
+        with progress.step("store changed", "the copy of the store"):
+            store_choice.move(config, wanted)
     state.save(wanted)
     if (changes := options.differences(config, wanted)) or wanted.is_balanced != config.is_balanced:
         with progress.step("changed options") as step:

@@ -23,6 +23,8 @@ from navarch.node.spec import ClusterSpec
 
 CONTAINERD, CONTROL_PLANE, NODE, SUPERVISOR = "containerd", "control-plane", "node", "supervisor"
 ETCD, BALANCER = "etcd", "balancer"
+MOVER = "store-mover"
+"""The command that moves the cluster to another store. While it does, no control plane is started."""
 CONFIGURED = "configured"
 """The file beside the pid files which says that the node was prepared since the machine started."""
 
@@ -49,7 +51,8 @@ def parts_of(layout: MachineLayout) -> tuple[str, ...]:
     members = [name for name in MEMBERS if etcd_file(layout, name).exists()]
     kept = config or node_config.load(layout)
     balancer = [BALANCER] if kept and kept.spec.balancer_port and not layout.is_local_node else []
-    control = *members, *balancer, *PLANES[: config.control_planes if config else 0]
+    planes = config.control_planes if config and not process(layout, MOVER) else 0
+    control = *members, *balancer, *PLANES[:planes]
     return control if data_format.is_isolated(layout.state_root / layout.name) else (CONTAINERD, *control, NODE)
 
 

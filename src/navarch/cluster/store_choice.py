@@ -1,31 +1,70 @@
-"""Judges the store that `navarch up --store` names, before a cluster rests on it."""
+"""Judges the store that `navarch up --store` names, before a cluster rests on it, and moves a cluster there."""
 
 from __future__ import annotations
 
 import asyncio
-import shlex
-from contextlib import aclosing
+import os
+from collections.abc import Generator
+from contextlib import aclosing, contextmanager
 from dataclasses import replace
 from pathlib import Path
 
-from navarch.cluster import etcd_members, pki, processes
-from navarch.cluster.config import ClusterConfig
+from navarch.cluster import etcd_members, pki, processes, state
+from navarch.cluster.config import EMBEDDED, OWN_ETCD, ClusterConfig
 from navarch.cluster.errors import ClusterError
+from navarch.host.supervisor import Process
 from navarch.store import engines
 from navarch.store.interface import OWN, UnavailableError
 
 
-def judge_change(config: ClusterConfig, wanted: ClusterConfig) -> None:
-    """Refuses a store without objects. The cluster's own etcd is started for that, and stays to be filled. Raises ClusterError."""
-    wanted = replace(wanted, control_planes=1)
-    if wanted.has_own_etcd:
-        start_own_etcd(wanted)
-    if is_empty(wanted.store_address):
-        copy = shlex.join(["navarch", "store", "copy", str(config.store_address), str(wanted.store_address)])
+def move(config: ClusterConfig, wanted: ClusterConfig) -> None:
+    """Copies the objects while no control plane runs, and saves `wanted`. Until then the old store counts. Raises ClusterError."""
+    from navarch.cluster.moving import copying  # lazily: it needs gRPC
+
+    source, destination = (start_own_etcd(c) if c.has_own_etcd else c.store_address for c in (config, wanted))
+    is_ours = wanted.store in (EMBEDDED, OWN_ETCD)
+    if not is_ours and not _has_objects(source) and _has_objects(destination):
+        return  # the old store is gone, or has a new address
+    if _has_objects(destination) and asyncio.run(copying.is_same_etcd(source, destination)):
+        return
+    if config.peer_address:
         raise ClusterError(
-            f"--store: that store is empty, so cluster {config.name} would lose all its objects. "
-            f"Copy them, and then run this again:\n{copy}"
+            "--store: control planes on other machines would go on writing to the old store. "
+            "Stop them all, run `navarch store copy`, stop the old etcd, and then run this on each machine"
         )
+    if is_empty(source):
+        raise ClusterError(f"--store: {source} has no objects to move; `navarch backup restore` brings them back")
+    with _control_planes_stopped(config):
+        copied = asyncio.run(copying.copy(source, destination, overwrite=is_ours))
+        if asyncio.run(copying.revision_of(source)) != copied:
+            raise ClusterError(f"--store: something else writes to {source}, so the cluster stays there")
+        state.save(wanted)
+        if config.has_own_etcd:
+            processes.etcd_file(config.layout, processes.ETCD).unlink(missing_ok=True)
+            processes.restart(config.layout, processes.ETCD)
+
+
+@contextmanager
+def _control_planes_stopped(config: ClusterConfig) -> Generator[None]:
+    layout, mover = config.layout, Process.of(os.getpid())
+    assert mover is not None
+    layout.run.mkdir(parents=True, exist_ok=True)
+    mark = layout.run / f"{processes.MOVER}.pid"
+    mover.write(mark)
+    try:
+        for plane in processes.PLANES:
+            processes.restart(layout, plane)
+        yield
+    finally:
+        mark.unlink()
+        processes.wake_supervisor(layout)
+
+
+def _has_objects(address: engines.StoreAddress) -> bool:
+    try:
+        return not is_empty(address)
+    except ClusterError:
+        return False
 
 
 def start_own_etcd(config: ClusterConfig) -> engines.StoreAddress:

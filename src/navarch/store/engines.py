@@ -87,8 +87,7 @@ async def _snapshot_of_etcd(address: EtcdAddress) -> AsyncGenerator[Page]:
 
     backend = EtcdBackend(EtcdClient(address))
     try:
-        yield (page := await backend.range("", "", PAGE, await backend.head()))
-        while page.remaining:
-            yield (page := await backend.range("", page.kvs[-1].key + "\0", PAGE, page.revision))
+        async for page in backend.pages(PAGE, await backend.head()):
+            yield page
     finally:
         await backend.close()

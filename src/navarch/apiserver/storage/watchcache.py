@@ -43,6 +43,17 @@ def resource_prefix(resource: GroupResource) -> str:
     return f"{ROOT}{resource.group or 'core'}/{resource.resource}/"
 
 
+def stored_form(obj: Obj) -> bytes:
+    """Returns what is stored of an object of the hub version: its JSON with an empty resourceVersion in its place."""
+    metadata = {"resourceVersion": "", **obj["metadata"]}
+    metadata["resourceVersion"] = ""
+    tree = {"apiVersion": obj["apiVersion"], "kind": obj["kind"], "metadata": metadata}
+    for name, value in obj.items():
+        if name not in tree:
+            tree[name] = value
+    return orjson.dumps(tree)
+
+
 class Entry:
     """One revision of one object. Immutable; `obj` is shared and must not be changed."""
 
@@ -181,14 +192,7 @@ class ResourceCache:
         return f"{self.prefix}{namespace}/{name}" if self.kind.namespaced else self.prefix + name
 
     def encode(self, obj: Obj) -> bytes:
-        """Returns what is stored of an object of the hub version: its JSON with an empty resourceVersion in its place."""
-        metadata = {"resourceVersion": "", **obj["metadata"]}
-        metadata["resourceVersion"] = ""
-        tree = {"apiVersion": obj["apiVersion"], "kind": obj["kind"], "metadata": metadata}
-        for name, value in obj.items():
-            if name not in tree:
-                tree[name] = value
-        return orjson.dumps(tree)
+        return stored_form(obj)
 
     def hint(self, key: str, value: bytes, obj: Obj) -> None:
         """Saves decoding what was just encoded: `obj` is what `value`, about to be committed at `key`, holds. The cache

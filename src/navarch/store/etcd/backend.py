@@ -64,7 +64,13 @@ class EtcdBackend:
         kvs = [self._kv(each) for each in answer.get("kvs", ())]
         return Page(revision or self._ours(answer["header"]["revision"]), kvs, answer.get("count", 0) - len(kvs))
 
-    async def commit(self, writes: Sequence[Write], note: bytes, fence: Fence | None) -> int:
+    async def pages(self, limit: int, revision: int) -> AsyncGenerator[Page]:
+        """Yields all keys at one revision (0: now)."""
+        yield (page := await self.range("", "", limit, revision))
+        while page.remaining:
+            yield (page := await self.range("", page.kvs[-1].key + "\0", limit, page.revision))
+
+    async def commit(self, writes: Sequence[Write], note: bytes, fence: Fence | None, lease: int = 0) -> int:
         expected = [fence] if fence else []
         expected += [Fence(write.key, write.expect) for write in writes if write.expect is not None]
         writes = [write for write in writes if not write.only_checks]
@@ -72,7 +78,7 @@ class EtcdBackend:
             "compare": [
                 {"target": COMPARE_MOD, "key": _bytes(key), "mod_revision": self._etcds(mod)} for key, mod in expected
             ],
-            "success": [_operation(write) for write in ((*writes, Write(NOTE, note)) if note else writes)],
+            "success": [_operation(write, lease) for write in ((*writes, Write(NOTE, note)) if note else writes)],
             "failure": [{"range": {"key": _bytes(key)}} for key, _ in expected],
         }
         answer = await self.client.call("Txn", request)
@@ -141,9 +147,11 @@ class EtcdBackend:
         )
 
 
-def _operation(write: Write) -> Obj:
+def _operation(write: Write, lease: int) -> Obj:
     key = _bytes(write.key)
-    return {"delete_range": {"key": key}} if write.value is None else {"put": {"key": key, "value": write.value}}
+    if write.value is None:
+        return {"delete_range": {"key": key}}
+    return {"put": {"key": key, "value": write.value, "lease": lease}}
 
 
 def _bytes(key: str) -> bytes:

@@ -1,0 +1,1 @@
+"""Copies of a store: between engines, and between our layout and that of a kube-apiserver."""
