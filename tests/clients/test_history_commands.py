@@ -7,10 +7,12 @@ from pathlib import Path
 
 import click
 import pytest
+import yaml
 from click.testing import CliRunner
 from tests.support.processes import Processes
 
 from navarch.cli.main import cli
+from navarch.cluster.adminapi import AdminApi
 
 SHOP = """
 {apiVersion: v1, kind: ConfigMap, metadata: {name: settings}, data: {version: VERSION}}
@@ -34,6 +36,18 @@ spec:
   names: {plural: rafts, kind: Raft}
   versions:
   - {name: v1, served: true, storage: true, schema: {openAPIV3Schema: {type: object, properties: {logs: {type: integer}}}}}
+"""
+VOLUME = """
+apiVersion: v1
+kind: PersistentVolume
+metadata: {name: NAME}
+spec: {storageClassName: CLASS, accessModes: [ReadWriteOnce], capacity: {storage: 1Mi}, hostPath: {path: /none}}
+"""
+CLAIM = """
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata: {name: data}
+spec: {storageClassName: CLASS, accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Mi}}}
 """
 
 
@@ -106,11 +120,40 @@ def test_what_was_deleted_comes_back_with_its_content(server: Processes, namespa
     Person(server, "").navarch("undo crd rafts.history.example.com -y")
     me.kubectl(f"delete namespace {namespace}")
 
+    assert me.newest(f"namespace {namespace}", "action") == "terminate"
     told = me.navarch(f"undo namespace {namespace} -y")
     back = {line.split("/")[0] for line in told.splitlines() if line.endswith("created again")}
     assert back == {"namespaces", "configmaps", "deployments", "services", "jobs", "rafts"}
     assert me.kubectl("get deploy web -o jsonpath={.metadata.uid}") != uid
     me.kubectl("delete crd rafts.history.example.com")
+
+
+def test_a_claim_that_comes_back_is_bound_again(server: Processes, namespace: str) -> None:
+    me, volume = Person(server, namespace), VOLUME.replace("CLASS", namespace)
+    bound = "wait pvc/data --for=jsonpath={.status.phase}=Bound"
+    me.kubectl("create -f -", volume.replace("NAME", "undo-old") + "---" + CLAIM.replace("CLASS", namespace))
+    me.kubectl(bound)
+
+    me.kubectl("delete pvc/data")
+    advice = me.navarch("undo --last -y").partition("until you run: kubectl ")[2].splitlines()[0]
+    me.kubectl(advice.replace("'", ""))
+    me.kubectl(bound)
+
+    me.kubectl("delete pvc/data pv/undo-old")
+    Person(server, "").navarch(f"undo --command {me.newest('pvc data', 'session')} -y")
+    me.kubectl(bound)
+
+    me.kubectl("delete pvc/data pv/undo-old")
+    me.kubectl("create -f -", volume.replace("NAME", "undo-new"))
+    assert "brings back no data" in me.navarch("undo pvc data -y")
+    me.kubectl(bound)
+    me.kubectl("delete pvc/data pv/undo-new")
+
+
+def test_half_a_command_is_not_undone(server: Processes, namespace: str) -> None:
+    as_helm = AdminApi(yaml.safe_load(server.kubeconfig.read_text()))
+    as_helm.request("POST", f"/api/v1/namespaces/{namespace}/secrets", {"metadata": {"name": "release"}})
+    assert "give --since or --revision" in Person(server, namespace).navarch("undo --last -y", 1)
 
 
 def test_the_past_takes_the_rights_of_the_present(server: Processes, namespace: str) -> None:

@@ -82,7 +82,7 @@ class HistoryApi:
                 return self.api.request(method, f"{PATH}{what}?{urlencode(query)}", timeout=65)
             except urllib.error.HTTPError as error:
                 if error.code == 404 and error.headers.get_content_type() != "application/json":
-                    why = "it has no data folder, or a budget of 0 (--history-age, --history-size)"
+                    why = "it is a fork, has no data folder, or has a budget of 0 (--history-age, --history-size)"
                     raise click.ClickException(f"this server keeps no history: {why}") from None
                 raise
 

@@ -53,6 +53,8 @@ def command(dry_run: bool, yes: bool, **asked: Any) -> None:
     for step in plan:
         for conflict in step["conflicts"]:
             click.secho(printable(f"Conflict in {named(step)}: {conflict}"), fg="yellow")
+        if warning := step.get("warning"):
+            click.secho(printable(f"Warning for {named(step)}: {warning}"), fg="yellow")
     steps = [step for step in plan if step["before"] != step["after"]]
     complete = len(steps) == len(plan) and (asked["force"] or not any(step["conflicts"] for step in plan))
     if not steps:

@@ -62,7 +62,8 @@ class Change(NamedTuple):
     """Its place in the file."""
     revision: int
     key: str
-    action: Literal["create", "update", "delete"]
+    action: Literal["create", "update", "terminate", "delete"]
+    """`terminate` is a deletion that has to wait, for finalizers or for a pod's end."""
     time: float
     user: str
     """Empty where the server wrote by itself."""
@@ -245,7 +246,17 @@ def _row(event: Event, now: float) -> tuple[Any, ...]:
     if old is None:
         return revision, key, "create", time, user, manager, session, 0, 0, None
     action = "delete" if value is None else "update"
+    if value and _is_terminating(value) and not _is_terminating(old.value):
+        action = "terminate"
     return revision, key, action, time, user, manager, session, old.create_revision, old.mod_revision, old.value
+
+
+def _is_terminating(value: bytes) -> bool:
+    """Whether an object is being deleted. A sealed one does not show it."""
+    try:
+        return b'"deletionTimestamp"' in value and "deletionTimestamp" in orjson.loads(value)["metadata"]
+    except (ValueError, LookupError, TypeError):
+        return False
 
 
 def rollback(file: Path, snapshot: int, revision: int) -> Rollback:

@@ -89,7 +89,8 @@ async def _object(past: Past, request: Request) -> Obj:
     revision = await past.revision(request.param("at") or "now")
     obj = await past.object(target.keys, revision)
     if obj is None:
-        message = f'{target.resource} "{target.name}" did not exist at revision {revision}'
+        where = f" in namespace {target.namespace}" if target.namespace else ""
+        message = f'{target.resource} "{target.name}" did not exist{where} at revision {revision}'
         raise errors.StatusError(404, "NotFound", message)
     return {"object": obj}
 
@@ -126,12 +127,17 @@ async def _undo(past: Past, request: Request) -> Obj:
 
 
 async def _last_command(past: Past, wanted: Filter, namespace: str) -> Filter:
-    """Narrows a filter to its newest command, which is a single write where the client named no session."""
+    """Narrows a filter to its newest command. Raises 400 where the client named none: half a command does harm."""
     found = await past.changes(wanted, namespace, 1)
     if not found:
         return wanted
     last = found[0]
-    return wanted._replace(session=last.session) if last.session else wanted._replace(after=last.revision - 1)
+    if not last.session:
+        raise errors.bad_request(
+            f"the last change is by {last.manager or 'a client'}, which does not say what belongs to one command; "
+            "look at `navarch history`, and give --since or --revision"
+        )
+    return wanted._replace(session=last.session)
 
 
 def _told(change: Change) -> Obj:
@@ -172,7 +178,9 @@ def _target(core: Core, request: Request) -> Target:
     elif "." in group:
         target = Target(GroupResource(group, word), namespace, name)
     else:
-        raise errors.bad_request(f'the server has no kind "{request.param("kind")}"')
+        raise errors.bad_request(
+            f'the server has no kind "{request.param("kind")}"; name a deleted one as PLURAL.GROUP'
+        )
     if target.keys.startswith(UNLOGGED):
         raise errors.bad_request(f"no history is kept of {target.resource}")
     return target

@@ -9,6 +9,7 @@ from contextlib import suppress
 from navarch.api.kind import Kind
 from navarch.apiserver.admission.certificates import CONFIG_MAPS, REQUESTS
 from navarch.apiserver.history.past import NAMESPACES, Past, Target
+from navarch.apiserver.history.volumes import reserved_volume, unbound_claim
 from navarch.apiserver.storage.watchcache import ROOT, resource_prefix
 from navarch.history.diff import content
 from navarch.history.log import Change, Filter, NotKeptError
@@ -18,6 +19,8 @@ from navarch.machinery.deny_list import DENY_LIST
 from navarch.machinery.types import GroupResource, Obj
 
 DEFINITIONS = GroupResource("apiextensions.k8s.io", "customresourcedefinitions")
+CLAIMS = GroupResource("", "persistentvolumeclaims")
+VOLUMES = GroupResource("", "persistentvolumes")
 CONTAINERS = (NAMESPACES, DEFINITIONS)
 """Their objects hold others, which are deleted with them."""
 REVOCATIONS = Target(CONFIG_MAPS, *DENY_LIST).keys
@@ -27,6 +30,7 @@ NEEDED_FIRST = (
     "configmaps",
     "priorityclasses",
     "runtimeclasses",
+    "persistentvolumes",
     "roles",
     "clusterroles",
 )
@@ -86,7 +90,18 @@ class Planner:
         if wanted and not stored and Target.of(key).resource == REQUESTS:
             return _refusal("it would ask for a certificate in your name")
         identity = {name: stored["metadata"][name] for name in ("uid", "resourceVersion")} if stored else {}
-        return {"before": current, "after": wanted, "conflicts": conflicts, "preconditions": identity}
+        step = {"before": current, "after": wanted, "conflicts": conflicts, "preconditions": identity}
+        return step | await self._unbound(Target.of(key).resource, wanted) if wanted and not stored else step
+
+    async def _unbound(self, resource: GroupResource, obj: Obj) -> Obj:
+        """Returns what differs in the step of a claim or a volume that comes back."""
+        if resource == VOLUMES:
+            return {"after": reserved_volume(obj)}
+        if resource == CLAIMS and (name := obj["spec"].get("volumeName")):
+            volume = await self._past.object(Target(VOLUMES, "", name).keys, self._past.span.last)
+            claim, warning = unbound_claim(obj, volume)
+            return {"after": claim, "warning": warning}
+        return {}
 
     def _counts(self, key: str, edit: Edit) -> bool:
         return key == self._named or (self._by_author and edit.before is None) or not follows(edit)
