@@ -60,7 +60,7 @@ def test_a_fork_is_made_changed_compared_and_removed(config: ClusterConfig) -> N
     secret = cluster.request("POST", SECRETS, {"metadata": {"name": "a"}, "data": {"key": "b2xk"}})
     assert "--context navarch-fork.try" in navarch(config, "fork", "try")
     assert "already" in navarch(config, "fork", "try", code=1)
-    assert navarch(config, "fork", "ls").splitlines()[1].split()[:3] == ["try", "running", "1.36"]
+    assert navarch(config, "fork", "list").splitlines()[1].split()[:3] == ["try", "running", "1.36"]
     assert kubeconfig.merged_files()["current-context"] == "navarch"
 
     fork = AdminApi(kubeconfig.only(kubeconfig.merged_files(), "navarch-fork.try"))

@@ -15,6 +15,7 @@ import click
 from navarch.cli import past
 from navarch.cli.common import F, cluster_options, command_for, existing, explained, judge_machine, locked, place_of
 from navarch.cli.parameters import ClusterStore, Duration
+from navarch.cli.verbs import VerbGroup
 from navarch.cluster import data_format, state
 from navarch.cluster.config import EMBEDDED, OWN_ETCD
 from navarch.cluster.errors import ClusterError
@@ -61,7 +62,7 @@ def restored_cluster_options(function: F) -> F:
     return cluster_options(function, "the name that it had")
 
 
-@click.group("backup")
+@click.group("backup", cls=VerbGroup)
 def command() -> None:
     """Back a cluster up while it runs, and restore it here or on another machine.
 
@@ -259,6 +260,8 @@ def activate(name: str, state_root: Path, run_root: Path, data_dir: Path | None)
 def _open(where: str, key_file: Path) -> Repository:
     from navarch.cluster.backup import repository, sealing, storage
 
+    if not key_file.exists():
+        raise ClusterError(f"there is no file {key_file}; backups in {where} need the key that the first was made with")
     return repository.Repository(storage.at(where), sealing.Key(key_file))
 
 

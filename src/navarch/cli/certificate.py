@@ -8,9 +8,10 @@ import click
 
 from navarch.cli.common import cluster_options, existing, explained, printable
 from navarch.cli.parameters import Pattern
+from navarch.cli.verbs import VerbGroup
 
 
-@click.group("certificate")
+@click.group("certificate", cls=VerbGroup)
 def command() -> None:
     """List, renew and revoke certificates. A cluster renews its own by itself."""
 

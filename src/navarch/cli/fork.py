@@ -10,6 +10,7 @@ import click
 
 from navarch.cli.common import KubernetesVersion, cluster_options, existing, explained, printable
 from navarch.cli.parameters import Pattern
+from navarch.cli.verbs import VerbGroup
 from navarch.cluster import kubeconfig
 from navarch.cluster.config import ClusterConfig
 from navarch.cluster.forks import lifecycle as forks
@@ -17,11 +18,11 @@ from navarch.cluster.forks import lifecycle as forks
 NAME = Pattern("FORK", r"[a-z0-9]([-a-z0-9]{0,38}[a-z0-9])?", "up to 40 of a-z, 0-9 and '-', not at the ends")
 
 
-class CreatingGroup(click.Group):
+class CreatingGroup(VerbGroup):
     """Takes `fork NAME` for `fork create NAME`."""
 
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
-        if args and args[0] not in ctx.help_option_names and self.commands.keys().isdisjoint(args):
+        if args and args[0] not in ctx.help_option_names and not any(self.get_command(ctx, word) for word in args):
             args = ["create", *args]
         return super().parse_args(ctx, args)
 

@@ -8,10 +8,11 @@ from pathlib import Path
 import click
 
 from navarch.cli.common import cluster_options, needs_root, nodes_here
+from navarch.cli.verbs import VerbGroup
 from navarch.node import preload
 
 
-@click.group("image")
+@click.group("image", cls=VerbGroup)
 def command() -> None:
     """Load images into a cluster."""
 

@@ -8,6 +8,7 @@ import click
 
 from navarch.cli.common import access, cluster_options, existing, explained, locked, needs_root
 from navarch.cli.parameters import NODE_NAME, Duration
+from navarch.cli.verbs import VerbGroup
 from navarch.cluster import drain
 from navarch.cluster.adminapi import AdminApi
 from navarch.cluster.progress import Progress
@@ -17,7 +18,7 @@ timeout_option = click.option(
 )
 
 
-@click.group("node")
+@click.group("node", cls=VerbGroup)
 def command() -> None:
     """Empty a node, or take it out of the cluster. Nodes are added by `navarch up --nodes N` and `navarch join`."""
 

@@ -10,12 +10,13 @@ import click
 
 from navarch.cli.common import access, cluster_options, command_for, existing, explained, locked, needs_root, printable
 from navarch.cli.parameters import Duration, Host, Pattern
+from navarch.cli.verbs import VerbGroup
 from navarch.cluster import tokens
 from navarch.cluster.adminapi import AdminApi
 from navarch.cluster.config import LOOPBACK
 
 
-@click.group("token")
+@click.group("token", cls=VerbGroup)
 def command() -> None:
     """Make, list and delete the tokens with which other machines join."""
 
