@@ -8,6 +8,7 @@ from pathlib import Path
 import click
 
 from navarch.cli.common import cluster_options, number_option, place_of
+from navarch.cluster.upgrade import stamp
 
 
 @click.command("agent")
@@ -24,6 +25,7 @@ def command(name: str, state_root: Path, run_root: Path, number: int) -> None:
     config = load(place_of(name, state_root, run_root, number))
     if config is None:
         raise click.ClickException("there is no such node on this machine; `navarch up` or `navarch join` makes one")
+    stamp.write(config.layout, "node")
     try:
         run_until_stopped(lambda stop_event: run(config, stop_event))
     except BadConfiguration as error:

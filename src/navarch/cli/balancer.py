@@ -8,6 +8,7 @@ import click
 
 from navarch.cli.common import cluster_options, nodes_here
 from navarch.cluster import state
+from navarch.cluster.upgrade import stamp
 
 
 @click.command("balancer")
@@ -18,4 +19,5 @@ def command(name: str, state_root: Path, run_root: Path) -> None:
     from navarch.host.daemon import run_until_stopped
 
     node = nodes_here(name, state_root, run_root)[0]
+    stamp.write(node.layout, "balancer")
     run_until_stopped(Balancer(node, state.load(node.layout)).run)

@@ -24,6 +24,7 @@ SECTIONS = {
         "certificate": "List, renew and revoke certificates.",
         "image": "Load images into a cluster.",
         "fork": "Try a change or an upgrade on a copy of a cluster.",
+        "upgrade": "Move to a new Navarch or release of Kubernetes, or back.",
         "store": "Check a cluster's store, and look after it.",
         "why": "Say why a pod is where it is, or what stops a connection.",
     },

@@ -8,6 +8,7 @@ import click
 
 from navarch.cli.common import cluster_options, needs_root, number_option, place_of
 from navarch.cluster import processes, state
+from navarch.cluster.upgrade import stamp
 
 
 @click.command("supervise")
@@ -27,4 +28,5 @@ def command(name: str, state_root: Path, run_root: Path, number: int) -> None:
         from navarch.cluster import lifecycle
 
         lifecycle.resume(node, state.load(place))
+    stamp.write(node.layout, processes.SUPERVISOR)
     processes.run_supervisor(node)

@@ -81,7 +81,7 @@ def check(folder: Path) -> int:
     if number > CURRENT:
         raise FormatError(
             f"the data in {folder} has format {number}, and Navarch {__version__} knows formats up to {CURRENT}; nothing "
-            f"was changed. Use Navarch {since} or newer for it, or restore a copy of the folder from before the upgrade"
+            f"was changed. Use Navarch {since} or newer for it, or let that run `navarch upgrade rollback --data-format {CURRENT}`"
         )
     return number
 

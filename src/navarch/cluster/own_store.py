@@ -1,16 +1,20 @@
-"""Opens a cluster's store, and refuses an etcd that belongs to another cluster."""
+"""Opens a cluster's store, and refuses an etcd that belongs to another cluster or to a newer Navarch."""
 
 from __future__ import annotations
 
 from contextlib import suppress
 from pathlib import Path
 
+from navarch import __version__
+from navarch.cluster.data_format import CURRENT
 from navarch.machinery.clock import World
 from navarch.store.engines import StoreAddress, open_store
 from navarch.store.interface import OWN, ConflictError, Store, UnavailableError, Write
 
 OWNER = f"{OWN}cluster"
 """The key that names the cluster, by the key of its authority."""
+FORMAT = f"{OWN}format"
+"""The key with the newest data format that any server has used here."""
 OF_UPSTREAM = "/registry/namespaces/kube-system"
 
 
@@ -50,4 +54,16 @@ async def _claim(store: Store, ca_pem: bytes, isolated: bool) -> None:
         raise ConnectionError(
             "this etcd belongs to a cluster with another certificate authority; nothing was changed. "
             "Use an empty etcd, or that cluster's keys"
+        )
+    await _note_format(store)
+
+
+async def _note_format(store: Store) -> None:
+    while (kept := await store.get(FORMAT)) is None or (kept.value.isdigit() and int(kept.value) < CURRENT):
+        with suppress(ConflictError):  # another server was first
+            await store.commit([Write(FORMAT, b"%d" % CURRENT, kept.mod_revision if kept else 0)])
+    if kept.value != b"%d" % CURRENT:
+        raise ConnectionError(
+            f"the data in this etcd has format {kept.value.decode(errors='replace')}, and Navarch {__version__} knows "
+            f"formats up to {CURRENT}; use the newer Navarch that wrote it"
         )

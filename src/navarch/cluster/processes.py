@@ -148,6 +148,15 @@ def start_supervisor(layout: MachineLayout) -> None:
         supervisor.write(layout.run / f"{SUPERVISOR}.pid")
 
 
+def replace_supervisor(layout: MachineLayout) -> None:
+    """Starts this Navarch's supervisor, which takes over the children of the one that runs."""
+    if systemd.is_in_charge():  # first, or systemd may start the old one again
+        systemd.install(layout, navarch_command(layout, "supervise"))
+    if found := process(layout, SUPERVISOR):
+        found.stop(10.0, signal.SIGKILL)  # at SIGTERM it would end them
+    start_supervisor(layout)
+
+
 def wake_supervisor(layout: MachineLayout) -> None:
     """Has it start the parts that were added, and stop those that were taken away."""
     if found := process(layout, SUPERVISOR):

@@ -57,8 +57,8 @@ class Process:
     def write(self, pid_file: Path) -> None:
         write_atomically(pid_file, f"{self.pid} {self.start_time}", 0o644)
 
-    def stop(self, grace: float) -> None:
-        """SIGTERM, then SIGKILL after `grace` seconds. Returns when the process is gone."""
+    def stop(self, grace: float, first: int = signal.SIGTERM) -> None:
+        """Sends a signal, then SIGKILL after `grace` seconds. Returns when the process is gone."""
         try:
             pidfd = os.pidfd_open(self.pid)
         except ProcessLookupError:
@@ -66,7 +66,7 @@ class Process:
         try:
             if Process.of(self.pid) != self:
                 return
-            for number in (signal.SIGTERM, signal.SIGKILL):
+            for number in (first, signal.SIGKILL):
                 with contextlib.suppress(ProcessLookupError):
                     signal.pidfd_send_signal(pidfd, number)
                 if _wait(pidfd, grace):

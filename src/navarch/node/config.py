@@ -14,6 +14,8 @@ from navarch.node.spec import ClusterSpec
 FILE = "node.json"
 INDEX = "navarch.io/index"
 """The annotation of a Node with its layout's index, from which its ports follow. It is set once all its parts have started."""
+VERSION = "navarch.io/version"
+"""The annotation of a Node with the version of Navarch that runs it."""
 STARTED = "node.started"
 """The file beside the pid files that names the node's process, once all its parts have started."""
 REMOVED = "navarch.io/removed"

@@ -7,11 +7,12 @@ import logging
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 
+from navarch import __version__
 from navarch.client.resources import CONFIG_MAPS, NODES
 from navarch.controlloop.plan import Caches, Patch, Plan, RecordEvent, Run, Watch
 from navarch.host import config_file
 from navarch.machinery.types import Key, Obj
-from navarch.node.config import INDEX, REMOVED, NodeConfig, save
+from navarch.node.config import INDEX, REMOVED, VERSION, NodeConfig, save
 from navarch.node.identity import IdentityFiles
 from navarch.node.spec import CONFIG_MAP, CONFIG_MAP_FIELD, ClusterSpec
 
@@ -57,7 +58,8 @@ class MembershipController:
         annotations = observed.node["metadata"].get("annotations") or {}
         if REMOVED in annotations:
             return Plan([self._index(None), Run("leave")], reasons=["the node is being removed"])
-        if annotations.get(INDEX) != (index := str(self._config.layout.index)):
+        index = str(self._config.layout.index)
+        if annotations.get(INDEX) != index or annotations.get(VERSION) != __version__:
             return Plan([self._index(index)], reasons=["all parts have started"])
         own = self._config.spec
         try:
@@ -72,7 +74,7 @@ class MembershipController:
         return Plan(reasons=["the node is as the cluster wants it"])
 
     def _index(self, value: str | None) -> Patch:
-        return Patch(NODES, self._key, {"metadata": {"annotations": {INDEX: value}}})
+        return Patch(NODES, self._key, {"metadata": {"annotations": {INDEX: value, VERSION: __version__}}})
 
     async def follow(self, spec: ClusterSpec) -> None:
         log.info("the cluster's spec has changed: the node's process starts anew")

@@ -1,0 +1,1 @@
+"""Upgrades of a running cluster, and the way back (docs/state/upgrade.md)."""
