@@ -26,6 +26,8 @@ HELM_RELEASE = "helm.sh/release.v1"
 RELEASE_BYTES = 32 << 20
 OWN_MANAGERS = ("addon-manager", "kube-apiserver", "kube-controller-manager", "kube-scheduler")
 """They are upgraded with the cluster."""
+OWN_BUNDLES = "certificates.k8s.io/clustertrustbundles/kubernetes.io:kube-apiserver-serving:"
+"""The cluster publishes them unasked, in each release that has the kind."""
 
 
 def upgraded(config: ClusterConfig, release: str) -> tuple[ClusterConfig, list[Finding]]:
@@ -64,6 +66,8 @@ class Rehearsal:
     def of_stored(self, kv: KV) -> Iterator[Finding]:
         """Judges an object, the clients that wrote it, and the manifests that it keeps."""
         name = kv.key.removeprefix(ROOT).removeprefix("core/")
+        if name.startswith(OWN_BUNDLES):
+            return
         try:
             obj = tree_of(kv.value)
         except MALFORMED:
