@@ -150,6 +150,15 @@ def test_a_claim_that_comes_back_is_bound_again(server: Processes, namespace: st
     me.kubectl("delete pvc/data pv/undo-new")
 
 
+def test_what_comes_back_can_be_applied_as_before(server: Processes, namespace: str) -> None:
+    me, settings = Person(server, namespace), SHOP.partition("---")[0]
+    me.kubectl("apply --server-side -f -", settings)
+    me.kubectl("delete configmap settings")
+    me.navarch("undo --last -y")
+    me.kubectl("apply --server-side -f -", settings.replace("version:", "other:"))
+    assert server.get("cm/settings", "-n", namespace)["data"] == {"other": "VERSION"}
+
+
 def test_half_a_command_is_not_undone(server: Processes, namespace: str) -> None:
     as_helm = AdminApi(yaml.safe_load(server.kubeconfig.read_text()))
     as_helm.request("POST", f"/api/v1/namespaces/{namespace}/secrets", {"metadata": {"name": "release"}})

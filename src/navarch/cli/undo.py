@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import time
 import uuid
+from contextlib import suppress
 from typing import Any
 from urllib.error import HTTPError
 from urllib.parse import quote
@@ -75,11 +76,15 @@ def _carry_out(api: AdminApi, step: Obj, deadline: float) -> bool:
     """Makes a step's write, says how it went, and returns whether it was made."""
     version = (step["before"] or step["after"])["apiVersion"].rpartition("/")[2]
     resource = Resource(step["group"], version, step["resource"])
+    path = resource.path(step["namespace"], quote(step["name"], safe=""))
     try:
         if step["before"] is None:
             _create(api, resource.path(step["namespace"]), step["after"], deadline)
+            if managers := step.get("managedFields"):
+                with suppress(HTTPError):  # the object is back all the same
+                    api.request("PATCH", path, {"metadata": {"managedFields": managers}})
         else:
-            _change(api, resource.path(step["namespace"], quote(step["name"], safe="")), step)
+            _change(api, path, step)
     except HTTPError as error:
         click.echo(printable(f"{named(step)} stays as it is: {message_of(error)}"), err=True)
         return False

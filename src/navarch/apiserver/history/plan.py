@@ -91,7 +91,10 @@ class Planner:
             return _refusal("it would ask for a certificate in your name")
         identity = {name: stored["metadata"][name] for name in ("uid", "resourceVersion")} if stored else {}
         step = {"before": current, "after": wanted, "conflicts": conflicts, "preconditions": identity}
-        return step | await self._unbound(Target.of(key).resource, wanted) if wanted and not stored else step
+        if wanted and not stored:
+            step |= await self._unbound(Target.of(key).resource, wanted)
+            step["managedFields"] = _managers(await self._past.object(key, changes[-1].revision - 1))
+        return step
 
     async def _unbound(self, resource: GroupResource, obj: Obj) -> Obj:
         """Returns what differs in the step of a claim or a volume that comes back."""
@@ -149,6 +152,13 @@ class Planner:
 
 def _refusal(why: str) -> Obj:
     return {"before": None, "after": None, "conflicts": [why]}
+
+
+def _managers(obj: Obj | None) -> list[Obj]:
+    """Returns who had an object's fields, if it was applied on the server's side: the next apply would conflict with undo."""
+    entries: list[Obj] = trees.get(obj, "metadata", "managedFields", default=[])
+    applied = any(entry["operation"] == "Apply" for entry in entries)
+    return [entry for entry in entries if entry.get("subresource") != "status"] if applied else []
 
 
 def _inside(container: Target) -> tuple[str, str]:
