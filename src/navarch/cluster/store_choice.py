@@ -34,6 +34,8 @@ def move(config: ClusterConfig, wanted: ClusterConfig) -> None:
         )
     if is_empty(source):
         raise ClusterError(f"--store: {source} has no objects to move; `navarch backup restore` brings them back")
+    if not is_ours:
+        is_empty(destination)  # a wrong address fails here, while the API still serves
     with _control_planes_stopped(config):
         copied = asyncio.run(copying.copy(source, destination, overwrite=is_ours))
         if asyncio.run(copying.revision_of(source)) != copied:
@@ -90,4 +92,4 @@ def is_empty(address: engines.StoreAddress) -> bool:
     try:
         return (isinstance(address, Path) and not address.exists()) or not asyncio.run(has_objects())
     except UnavailableError as error:
-        raise ClusterError(f"--store: {error}") from None
+        raise ClusterError(f"--store: {error.why}") from None

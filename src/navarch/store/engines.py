@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import re
 from collections.abc import AsyncGenerator
 from contextlib import closing
 from pathlib import Path
@@ -22,7 +23,7 @@ def parse(text: str) -> StoreAddress:
     """Raises ValueError."""
     if text.startswith(SCHEME):
         return EtcdAddress.parse(text)
-    if "://" in text:
+    if "://" in text or re.fullmatch("etcd|embedded|[^/]*:[0-9]+", text):  # nobody means a file by these
         raise ValueError(f"a store is a file, or {SCHEME}HOST:PORT,...")
     return Path(text).absolute()
 
