@@ -7,6 +7,7 @@ from typing import Any, NamedTuple
 
 from navarch.api.objects import condition_of
 from navarch.client.resources import EVENTS, PERSISTENT_VOLUME_CLAIMS, STORAGE_CLASSES
+from navarch.machinery.trees import get
 from navarch.machinery.types import Obj, key_of
 from navarch.why import engine
 from navarch.why.engine import Facts, Fetch, Finding
@@ -124,7 +125,9 @@ def _start(subject: Subject) -> Iterator[Finding]:
     """The status of a pod that waits for a volume or its sandbox says only ContainerCreating; the kubelet's events say more."""
     pod = subject.pod
     sandbox = condition_of(pod.get("status") or {}, "PodReadyToStartContainers") or {}
-    if pod["spec"].get("nodeName") and pod["status"].get("phase") == "Pending" and sandbox.get("status") != "True":
+    lacks_sandbox = get(pod, "status", "phase") == "Pending" and sandbox.get("status") != "True"
+    waits = [get(each, "state", "waiting", "reason") for each in get(pod, "status", "containerStatuses", default=())]
+    if pod["spec"].get("nodeName") and (lacks_sandbox or "ContainerCreating" in waits):
         selector = f"involvedObject.uid={pod['metadata']['uid']},type=Warning,reason!=FailedScheduling"
         if events := subject.facts.list(EVENTS, key_of(pod).namespace, fieldSelector=selector):
             last = max(events, key=lambda event: event.get("lastTimestamp") or "")

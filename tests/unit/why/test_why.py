@@ -25,6 +25,17 @@ def test_what_a_scheduler_elsewhere_has_said_is_told(scheduling: Any) -> None:
     assert (found.result, found.reason, found.details[0]) == ("failed", "is on no node", REFUSED["message"])
 
 
+def test_a_pod_that_ran_before_names_the_volume_that_it_waits_for() -> None:
+    restored = pod("web")
+    restored["metadata"] |= {"namespace": "default", "uid": "1"}
+    restored["spec"]["nodeName"] = "one"
+    container = {"name": "web", "state": {"waiting": {"reason": "ContainerCreating"}}}
+    restored["status"] = {"phase": "Running", "containerStatuses": [container]}
+    events = {"items": [{"reason": "FailedMount", "message": "no folder"}]}
+    found = explain({"pod": restored, "scheduling": None, "owners": []}, lambda _: events)
+    assert "FailedMount: no folder" in [each.reason for each in found]
+
+
 def test_checks_that_find_the_same_share_a_line() -> None:
     hidden = [Finding("unknown", "it is hidden", check=check) for check in ("dns", "egress", "route")]
     assert [*lines([*hidden, Finding("ok", "it is open", check="port")])] == [
