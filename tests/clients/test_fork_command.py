@@ -81,6 +81,8 @@ def test_a_rehearsal_names_what_the_next_release_breaks_and_nothing_else(config:
     group = {"apiVersion": ALPHA, "kind": "PodGroup", "metadata": {"name": "g"}, "spec": spec}
     cluster.request("POST", f"/apis/{ALPHA}/namespaces/default/podgroups?fieldManager=trainer", group)
     cluster.request("POST", "/apis/apps/v1/namespaces/default/deployments", deployment())
+    service = {"metadata": {"name": "open"}, "spec": {"type": "NodePort", "ports": [{"port": 80}]}}
+    cluster.request("POST", "/api/v1/namespaces/default/services", service)
     cluster.request("GET", f"/apis/{ALPHA}/workloads")
     release = {"name": "chart", "manifest": f"{json.dumps(group)}\n---\n{json.dumps(deployment())}"}
     for name, content in (("chart", gzip.compress(json.dumps(release).encode())), ("damaged", b"?")):

@@ -13,6 +13,7 @@ from navarch.api import features, scheme
 from navarch.api.kind import Kind, Version
 from navarch.apiserver import codec
 from navarch.apiserver.field_manager import LAST_APPLIED
+from navarch.apiserver.registry import allocators
 from navarch.apiserver.storage.watchcache import MALFORMED, ROOT, tree_of
 from navarch.cluster.config import ClusterConfig
 from navarch.cluster.forks.lifecycle import Finding
@@ -66,7 +67,7 @@ class Rehearsal:
     def of_stored(self, kv: KV) -> Iterator[Finding]:
         """Judges an object, the clients that wrote it, and the manifests that it keeps."""
         name = kv.key.removeprefix(ROOT).removeprefix("core/")
-        if name.startswith(OWN_BUNDLES):
+        if name.startswith(OWN_BUNDLES) or kv.key.startswith(allocators.CLAIMS):
             return
         try:
             obj = tree_of(kv.value)
