@@ -170,6 +170,8 @@ def test_no_server_starts_on_a_restore_that_broke_off(backups: Backups, copy: Pr
             backups.run("restore", "--data-dir", folder, "--replace")
     with pytest.raises(data_format.FormatError, match="has not ended"):
         data_format.prepare(folder)
+    with pytest.raises(data_format.FormatError, match="has not ended"):
+        backups.run("create", "--data-dir", folder)
     backups.run("restore", "--data-dir", folder)
     data_format.prepare(folder)
     (aside,) = folder.glob("replaced-*/store.db")
@@ -204,3 +206,18 @@ def test_backups_lie_in_s3(original: Backups, tmp_path: Path) -> None:
         backups.run("verify")
         backups.run("restore", "--data-dir", tmp_path)
     assert config_maps(tmp_path) == ["late"]
+
+
+def test_pruning_spares_a_backup_that_began_later(backups: Backups) -> None:
+    """Else two runs at once would delete each other's, and leave none."""
+    repository = backups.repository()
+    (first,) = repository.readable()
+    later = repository.add(lambda _: replace(first, time=time.time() + 3600))
+    backups.create("--keep", 1)
+    assert repository.ids()[1:] == [later.id] and first.id not in repository.ids()
+
+
+def test_no_backup_is_made_that_could_not_be_read(backups: Backups, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("navarch.cluster.backup.repository.MAX_BYTES", 1000)
+    assert "too large" in backups.create(status=1)
+    assert len(backups.repository().ids()) == 1

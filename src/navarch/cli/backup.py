@@ -119,8 +119,9 @@ def create(
             f"{_size(repository.written)} written."
         )
         if keep:
-            others = [id for id in reversed(repository.ids()) if id != made.id]
-            if not repository.forget(others[keep - 1 :]):
+            # Only older ones: two runs at once must not delete each other's.
+            older = [id for id in reversed(repository.ids()) if id < made.id]
+            if not repository.forget(older[keep - 1 :]):
                 _warn("some space is freed later: another backup may be under way")
 
 

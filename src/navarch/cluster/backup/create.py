@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import sqlite3
 import time
-from collections.abc import Callable, Collection, Iterator
+from collections.abc import Callable, Collection, Generator, Iterator
 from contextlib import closing, suppress
 from pathlib import Path
 
@@ -34,6 +34,7 @@ def create(
     repository: Repository, folder: Path, store: engines.StoreAddress, warn: Callable[[str], None], full: bool = False
 ) -> Manifest:
     """`full` also writes the chunks that are there. Raises ClusterError, OSError and UnavailableError."""
+    data_format.refuse_half_restored(folder)
     if not (folder / "pki").is_dir():
         raise ClusterError(f"{folder} is not the data folder of an API server")
     if isinstance(store, Path) and not store.exists():
@@ -47,7 +48,8 @@ def create(
     def write_chunks(present: Collection[str]) -> Manifest:
         present = () if full else present
         began, files, snapshot = time.time(), _files(folder), _Snapshot()
-        objects = repository.write_records(snapshot.records(store), present)
+        with closing(_pages(store)) as pages:
+            objects = repository.write_records(snapshot.records(pages), present)
         if snapshot.cluster is None:
             raise ClusterError(f"the store {store} has no cluster in it")
         if ENCRYPTION not in files:
@@ -89,8 +91,8 @@ class _Snapshot:
         self.revision = self.count = self.size = 0
         self.cluster: str | None = None
 
-    def records(self, store: engines.StoreAddress) -> Iterator[Record]:
-        for page in _pages(store):
+    def records(self, pages: Iterator[Page]) -> Iterator[Record]:
+        for page in pages:
             self.revision = page.revision
             for key, value, _, _ in page.kvs:
                 if key == KUBE_SYSTEM:
@@ -101,7 +103,7 @@ class _Snapshot:
                     yield key, value
 
 
-def _pages(store: engines.StoreAddress) -> Iterator[Page]:
+def _pages(store: engines.StoreAddress) -> Generator[Page]:
     with asyncio.Runner() as runner:
         pages = engines.snapshot(store)
 

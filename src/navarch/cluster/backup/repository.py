@@ -21,7 +21,7 @@ from zlib import crc32
 from msgspec import ValidationError, msgpack
 
 from navarch.cluster.backup.sealing import Key, UnreadableError, WrongKeyError
-from navarch.cluster.backup.storage import Storage
+from navarch.cluster.backup.storage import MAX_BYTES, Storage
 from navarch.cluster.errors import ClusterError
 from navarch.history.log import Span
 
@@ -151,7 +151,10 @@ class Repository:
         return [name for name, _ in kept]
 
     def _write(self, name: str, data: bytes) -> int:
-        self.storage.write(name, sealed := self._key.seal(name, data))
+        sealed = self._key.seal(name, data)
+        if len(sealed) > MAX_BYTES:
+            raise ClusterError(f"{name} would be too large to be read; move large files out of the cluster's folder")
+        self.storage.write(name, sealed)
         return len(sealed)
 
     def forget(self, ids: Iterable[str]) -> bool:
