@@ -15,6 +15,7 @@ import pytest
 from tests.support.etcd import etcd
 
 from navarch.cluster.certificates import Authority
+from navarch.cluster.moving.copying import is_same_etcd
 from navarch.cluster.own_store import open_own
 from navarch.machinery.clock import RealWorld
 from navarch.store import engines
@@ -127,3 +128,28 @@ async def test_what_is_somebody_elses_is_refused(tmp_path: Path, monkeypatch: py
         monkeypatch.setattr(client, "PATIENCE_SECONDS", 0)
         with pytest.raises(ConnectionError, match="not from the authority"):
             await open_own(replace(one.address, ca=tmp_path / "other.crt"), ours, world)
+
+
+async def test_a_read_tries_every_member(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(client, "PATIENCE_SECONDS", 0)  # as when waiting for the first has taken it all
+    async with etcd(tmp_path) as one:
+        both = client.EtcdClient(EtcdAddress(("127.0.0.1:1", *one.address.members)))
+        try:
+            assert "header" in await both.read("Range", {"key": b"/a"})
+        finally:
+            await both.close()
+
+
+async def test_an_etcd_with_the_id_of_another_is_not_the_same(tmp_path: Path) -> None:
+    async with etcd(tmp_path / "one") as one, etcd(tmp_path / "other") as other:
+        other.kill(0)
+        one.kill(0)
+        shutil.rmtree(tmp_path / "other/m0")
+        shutil.copytree(tmp_path / "one/m0", tmp_path / "other/m0")
+        for each in (one, other):
+            each.start(0)
+            await each.leader()
+        async with opened(one.address) as store:
+            await store.commit([Write("/a", b"1")])
+        assert await is_same_etcd(one.address, one.address)
+        assert not await is_same_etcd(one.address, other.address)

@@ -12,6 +12,7 @@ from pathlib import Path
 from navarch.cluster import etcd_members, pki, processes, state
 from navarch.cluster.config import EMBEDDED, OWN_ETCD, ClusterConfig
 from navarch.cluster.errors import ClusterError
+from navarch.host.files import sync_folder
 from navarch.host.supervisor import Process
 from navarch.store import engines
 from navarch.store.interface import OWN, UnavailableError
@@ -41,6 +42,7 @@ def move(config: ClusterConfig, wanted: ClusterConfig) -> None:
         if asyncio.run(copying.revision_of(source)) != copied:
             raise ClusterError(f"--store: something else writes to {source}, so the cluster stays there")
         state.save(wanted)
+        sync_folder(wanted.layout.state)  # or a power cut could lead back to the old store
         if config.has_own_etcd:
             processes.etcd_file(config.layout, processes.ETCD).unlink(missing_ok=True)
             processes.restart(config.layout, processes.ETCD)

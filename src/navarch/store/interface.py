@@ -106,11 +106,11 @@ class ClosedError(Exception):
 
 
 class UnavailableError(StatusError):
-    """The store takes no writes now: its disk failed or is full, or it is out of reach. Whoever asked may try again soon; as with any failed
+    """The store cannot serve a call: its disk failed or is full, or it is out of reach. Whoever asked may try again soon; as with any failed
     commit, it may still turn out that the write was made."""
 
     def __init__(self, why: str) -> None:
-        message = f"the store takes no writes at this time, please try again: {why}"
+        message = f"the store is unavailable, please try again: {why}"
         super().__init__(500, "ServerTimeout", message, {"retryAfterSeconds": 1}, [("Retry-After", "1")])
         self.why = why
 

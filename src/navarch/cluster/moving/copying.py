@@ -58,8 +58,11 @@ async def is_upstreams(address: StoreAddress) -> bool:
 
 
 async def is_same_etcd(one: StoreAddress, other: StoreAddress) -> bool:
-    first, second = await _ask_etcd(one), await _ask_etcd(other)
-    return bool(first and second) and first["header"]["cluster_id"] == second["header"]["cluster_id"]
+    """Whether both addresses show the same id and revision. All etcds with default options have the same id."""
+    if isinstance(one, Path) or isinstance(other, Path):
+        return False
+    before, found, after = [(await _ask_etcd(each))["header"] for each in (one, other, one)]
+    return before["cluster_id"] == found["cluster_id"] and before["revision"] <= found["revision"] <= after["revision"]
 
 
 async def _ask_etcd(address: StoreAddress) -> Obj:

@@ -23,7 +23,7 @@ from navarch.store.interface import CompactedError, FutureError, UnavailableErro
 
 CALL_SECONDS = 30.0
 PATIENCE_SECONDS = 5.0
-"""How long a read is tried again."""
+"""How long a read is tried again. Each member gets its turn, however long the others have taken."""
 RETRY_SECONDS = 0.1
 GRACE_SECONDS = 1.0
 """How long calls may go on over a connection that was replaced."""
@@ -102,7 +102,7 @@ class EtcdClient:
             try:
                 return await self.call(method, request, min(seconds * 2 ** (attempt // members), CALL_SECONDS))
             except MemberError:
-                if loop.time() > deadline:
+                if loop.time() > deadline and attempt + 1 >= members:
                     raise
             await asyncio.sleep(RETRY_SECONDS if attempt else 0)
         raise AssertionError("unreachable")
