@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Awaitable, Callable
 from contextlib import AsyncExitStack
+from pathlib import Path
 
 import pytest
 from tests.support.custom import GROUP, definition, version, widget
@@ -14,12 +15,22 @@ from navarch.apiserver.customresources.handler import CRDS
 from navarch.apiserver.customresources.status import ESTABLISHED, is_true
 from navarch.apiserver.request import User
 from navarch.apiserver.server import ApiServer
+from navarch.apiserver.storage.watchcache import stored_form
 from navarch.client.interface import Resource
-from navarch.client.resources import CONFIG_MAPS, ENDPOINT_SLICES, NAMESPACES, SERVICES
-from navarch.cluster.leadership import LostError, lead
+from navarch.client.resources import (
+    API_SERVICES,
+    CONFIG_MAPS,
+    ENDPOINT_SLICES,
+    FLOW_SCHEMAS,
+    LEASES,
+    NAMESPACES,
+    SERVICES,
+)
+from navarch.cluster.leadership import LEASE, LostError, lead
 from navarch.machinery.errors import StatusError
 from navarch.machinery.types import Obj
 from navarch.sim import virtual_time
+from navarch.store.encryption import configuration
 from navarch.store.interface import Write
 from navarch.store.lagging import LaggingBackend
 from navarch.store.memory import MemoryStore
@@ -164,3 +175,87 @@ async def test_what_somebody_spoils_in_the_store_harms_nothing_else(a: ApiServer
     with pytest.raises(StatusError, match="not decodable"):
         await b.system.get(CONFIG_MAPS, "c", "default")
     await b.system.create(CONFIG_MAPS, {"metadata": {"name": "d"}}, "default")
+
+
+@with_twins
+async def test_a_quota_is_spent_once(a: ApiServer, b: ApiServer) -> None:
+    quotas, hard = Resource("", "v1", "resourcequotas"), {"configmaps": "7"}
+    made = await a.system.create(quotas, {"metadata": {"name": "q"}, "spec": {"hard": hard}}, "default")
+    status = {"hard": hard, "used": {"configmaps": "0"}}
+    await a.system.update(quotas, {**made, "status": status}, "default", subresource="status")
+    asked = (s.system.create(CONFIG_MAPS, {"metadata": {"name": f"c{n}"}}, "default") for n, s in enumerate([a, b] * 5))
+    answers = await asyncio.gather(*asked, return_exceptions=True)
+    assert [each.code for each in answers if isinstance(each, StatusError)] == [403] * 3
+
+
+@with_twins
+async def test_a_list_that_one_began_the_other_continues(a: ApiServer, b: ApiServer) -> None:
+    before = (await a.system.list(NAMESPACES)).items
+    first = await a.system.list(NAMESPACES, limit=1)
+    await a.system.create(NAMESPACES, {"metadata": {"name": "later"}})
+    rest = await b.system.list(NAMESPACES, limit=100, continue_token=first.continue_token)
+    assert [*first.items, *rest.items] == before
+
+
+@with_twins
+async def test_who_judges_an_extension_server_otherwise_is_not_raced(a: ApiServer, b: ApiServer) -> None:
+    backend, name = {"namespace": "default", "name": "missing"}, f"v1.{GROUP}"
+    spec = {"group": GROUP, "version": "v1", "groupPriorityMinimum": 1, "versionPriority": 1, "service": backend}
+    await a.system.create(API_SERVICES, {"metadata": {"name": name}, "spec": spec})
+    available, revisions = {"status": {"conditions": [{"type": "Available", "status": "True"}]}}, set[str]()
+    for _ in range(200):
+        written = await a.system.patch(API_SERVICES, name, available, subresource="status")
+        revisions.add(written["metadata"]["resourceVersion"])
+        await asyncio.sleep(0.05)
+    assert 2 < len(revisions) < 60
+
+
+async def outage(backend: LaggingBackend) -> None:
+    """Takes the store away for a minute, and gives the server another to recover."""
+    for cut in (True, False):
+        backend.cut = cut
+        await asyncio.sleep(60)
+
+
+@with_twins
+async def test_what_an_outage_has_cut_short_is_done_afterwards(a: ApiServer, b: ApiServer) -> None:
+    await b.stop()
+    await a.system.create(CRDS, definition(version()))
+    await asyncio.sleep(5)
+    await a.system.delete(API_SERVICES, f"v1.{GROUP}")
+    await outage(a.core.store.backend)
+    await a.system.get(API_SERVICES, f"v1.{GROUP}")
+    spec = {"priorityLevelConfiguration": {"name": "missing"}}
+    await a.system.create(FLOW_SCHEMAS, {"metadata": {"name": "f"}, "spec": spec})
+    await outage(a.core.store.backend)
+    assert (await a.system.get(FLOW_SCHEMAS, "f"))["status"]["conditions"][0]["reason"] == "NotFound"
+
+
+def test_secrets_get_their_new_key_in_spite_of_an_outage(tmp_path: Path) -> None:
+    async def main() -> None:
+        memory, world = MemoryStore(), virtual_time.VirtualWorld(1)
+        key, secret = (
+            "/registry/core/secrets/default/s",
+            {"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "s"}},
+        )
+        await memory.commit([Write(key, stored_form(secret))])
+        store = await SharedStore.open(backend := LaggingBackend(memory, world, 0.01), world)
+        server = ApiServer(store, world, ApiServerConfig(encryption=configuration.ensure(tmp_path / "keys.yaml")))
+        await server.start()
+        await outage(backend)
+        await server.stop()
+        await store.close()
+        assert (await memory.get(key)).value.startswith(b"k8s:enc:")
+
+    virtual_time.run(main())
+
+
+@with_twins
+async def test_a_leader_whose_work_fails_leaves_the_lead_to_the_other(a: ApiServer, b: ApiServer) -> None:
+    async def failing() -> None:
+        raise OSError("the port is taken")
+
+    with pytest.raises(OSError, match="the port is taken"):
+        await lead(a, a.core.store, failing, identity="a")
+    await asyncio.sleep(5)
+    assert not (await b.system.get(LEASES, LEASE, "kube-system"))["spec"].get("holderIdentity")

@@ -359,7 +359,7 @@ class ApiServer:
         if self._presence is not None:
             self._presence.start()
         if housekeeping and isinstance(core.store, EncryptedStore):
-            self._rewriting = asyncio.create_task(core.store.rewrite())
+            self._rewriting = asyncio.create_task(core.store.rewrite_until_done(self.world))
 
     async def stop(self) -> None:
         self.core.progress.stopping = True

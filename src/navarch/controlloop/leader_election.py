@@ -56,6 +56,7 @@ class Elector:
             self.leading = False
             for task in (work, renewing):
                 task.cancel()
+            for task in (renewing, work):  # the work last: it may raise
                 with suppress(asyncio.CancelledError):
                     await task
 

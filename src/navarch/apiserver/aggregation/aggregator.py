@@ -39,6 +39,8 @@ ASKED = 5
 AGAIN_SECONDS = 30.0
 FIRST_SECONDS, LAST_SECONDS = 0.1, 30.0
 """Between two tries of a server that does not answer."""
+DISPUTE_SECONDS = 1.0
+"""Before a new verdict is checked: API servers that judge otherwise must not overwrite each other without a pause."""
 CUSTOM = 1000
 """The priority of groups without APIService."""
 DISCOVERY = (
@@ -123,9 +125,11 @@ class Aggregator:
         if old is None or new is None or old._replace(available=new.available) != new:
             self._learned.pop(name, None)
             self._forget()
-        elif stands_in:
+            self._queue.add(name)
+            return
+        if stands_in:
             self._forget()
-        self._queue.add(name)
+        self._queue.add_after(name, DISPUTE_SECONDS)
 
     def _backend_changed(self, entry: Entry | None, previous: Entry | None) -> None:
         if self._by_name and (found := entry or previous):

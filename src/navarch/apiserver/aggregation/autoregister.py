@@ -19,6 +19,7 @@ from navarch.machinery.types import GroupResource, Obj
 log = logging.getLogger(__name__)
 PAUSE_SECONDS = 0.02
 """Between two looks: whoever else writes them is answered, not raced."""
+RETRY_SECONDS = 5.0
 GROUP_PRIORITY, VERSION_PRIORITY = 1000, 100
 
 
@@ -74,7 +75,7 @@ class Registering:
             await self._client.create(API_SERVICES, obj)
         except StatusError as error:
             if error.reason != "AlreadyExists":  # somebody else's of that name stays
-                log.warning("API service %s: %s", obj["metadata"]["name"], error)
+                await self._failed(obj["metadata"]["name"], error)
 
     async def _delete(self, obj: Obj) -> None:
         meta = obj["metadata"]
@@ -82,7 +83,13 @@ class Registering:
             await self._client.delete(API_SERVICES, meta["name"], uid=meta["uid"])
         except StatusError as error:
             if error.reason not in ("NotFound", "Conflict"):
-                log.warning("API service %s: %s", meta["name"], error)
+                await self._failed(meta["name"], error)
+
+    async def _failed(self, name: str, error: StatusError) -> None:
+        log.warning("API service %s: %s", name, error)
+        if error.code >= 500:
+            await self._core.world.sleep(RETRY_SECONDS)
+            self._due.set()
 
 
 def _ours(entry: Entry) -> bool:

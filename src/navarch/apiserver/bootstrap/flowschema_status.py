@@ -17,6 +17,7 @@ log = logging.getLogger(__name__)
 MANAGER = "api-priority-and-fairness-config-consumer-v1"
 PAUSE_SECONDS = 0.02
 """Between two looks at all schemas: whoever else writes the condition is answered, not raced."""
+RETRY_SECONDS = 5.0
 
 
 class FlowStatuses:
@@ -72,6 +73,9 @@ class FlowStatuses:
         except StatusError as error:
             if error.reason not in ("NotFound", "Conflict"):  # it is gone, or another of its name came
                 log.warning("status of flow schema %s: %s", name, error)
+            if error.code >= 500:
+                await self._core.world.sleep(RETRY_SECONDS)
+                self._due.set()
 
 
 def dangling(level: str, exists: bool) -> Obj:

@@ -150,6 +150,7 @@ def ensure(path: Path) -> Rules:
 TEMPLATE = """\
 # How secrets are kept in the store. To change the key, put a new one before the old one and start the API server again: it
 # then writes every secret anew, and the old key can go.
+# With several API servers, first give all of them the new key in second place.
 apiVersion: apiserver.config.k8s.io/v1
 kind: EncryptionConfiguration
 resources:

@@ -7,6 +7,7 @@ import logging
 from collections.abc import Sequence
 from contextlib import suppress
 
+from navarch.machinery.clock import World
 from navarch.store.encryption.configuration import Rules
 from navarch.store.encryption.transformers import DecryptionError, Transformer
 from navarch.store.interface import (
@@ -27,6 +28,7 @@ from navarch.store.shared import SharedStore
 log = logging.getLogger(__name__)
 
 REWRITE_PAGE = 200
+RETRY_SECONDS = 10.0
 
 
 class EncryptedStore:
@@ -150,6 +152,15 @@ class EncryptedStore:
             raise UnavailableError(str(error)) from None
 
     # -- rotation
+
+    async def rewrite_until_done(self, world: World) -> int:
+        """Rewrites, and begins again after an outage: what keeps an old key is lost when that key is removed."""
+        while True:
+            try:
+                return await self.rewrite()
+            except UnavailableError as error:
+                log.warning("stored values may still need their old keys: %s", error.why)
+            await world.sleep(RETRY_SECONDS)
 
     async def rewrite(self) -> int:
         """Writes anew what was written with another key than today's, or with none. Returns how many values; what changes
