@@ -90,7 +90,7 @@ class Planner:
         if wanted and not stored and Target.of(key).resource == REQUESTS:
             return _refusal("it would ask for a certificate in your name")
         identity = {name: stored["metadata"][name] for name in ("uid", "resourceVersion")} if stored else {}
-        step = {"before": current, "after": wanted, "conflicts": conflicts, "preconditions": identity}
+        step: Obj = {"before": current, "after": wanted, "conflicts": conflicts, "preconditions": identity}
         if wanted and not stored:
             step |= await self._unbound(Target.of(key).resource, wanted)
             step["managedFields"] = _managers(await self._past.object(key, changes[-1].revision - 1))
