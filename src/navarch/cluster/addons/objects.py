@@ -149,7 +149,8 @@ async def _ensure(api: Client, resource: Resource, wanted: Obj) -> None:
         elif (better := {**found, **wanted, "metadata": found["metadata"]}) != found:
             await api.update(resource, better, metadata.get("namespace", ""))
     except StatusError as error:
-        log.warning("%s %s is not as it should be: %s", resource.plural, metadata["name"], error)
+        if error.reason != "AlreadyExists":  # else another control plane was first
+            log.warning("%s %s is not as it should be: %s", resource.plural, metadata["name"], error)
 
 
 async def _find(api: Client, resource: Resource, metadata: Obj) -> Obj | None:
