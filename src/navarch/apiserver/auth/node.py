@@ -115,11 +115,18 @@ class NodeGraph:
         self._claims_of_secret: dict[tuple[str, str], Counter[Reference]] = {}
         self._caches = caches
         self._volumes = caches.get(VOLUMES)
-        caches[PODS].on_change(self._pod_changed)
+        self._follows_pods = False
         if self._volumes is not None:
             self._volumes.on_change(self._volume_changed)
 
     # -- following the caches
+
+    def _follow_pods(self) -> None:
+        """Begins when a node first asks: in a fork or a test none does, and no pod need be decoded."""
+        self._follows_pods = True
+        self._caches[PODS].on_change(self._pod_changed)
+        for entry in self._caches[PODS].range():
+            self._pod_changed(entry, None)
 
     def _pod_changed(self, entry: Entry | None, previous: Entry | None) -> None:
         before, after = _needed_by(previous), _needed_by(entry)
@@ -141,6 +148,8 @@ class NodeGraph:
     # -- asking
 
     def needs(self, node: str, resource: str, namespace: str, name: str) -> bool:
+        if not self._follows_pods:
+            self._follow_pods()
         found = self._needs.get(node)
         if not found:
             return False
