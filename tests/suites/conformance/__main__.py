@@ -163,10 +163,10 @@ def main() -> None:
             for path in prepared:
                 cluster.navarch("image", "load", str(path), timeout=600)
             text, passed = summary(test(cluster, folder, focus or CONFORMANCE, skip))
+            Path(os.environ["RESULT"]).write_text(text)
         finally:
-            cluster.navarch("down", check=False)
+            cluster.navarch("down", check=False, timeout=900)
     print(text)
-    Path(os.environ["RESULT"]).write_text(text)
     sys.exit(not passed)
 
 
