@@ -84,6 +84,7 @@ def test_a_rehearsal_names_what_the_next_release_breaks_and_nothing_else(config:
     service = {"metadata": {"name": "open"}, "spec": {"type": "NodePort", "ports": [{"port": 80}]}}
     cluster.request("POST", "/api/v1/namespaces/default/services", service)
     cluster.request("GET", f"/apis/{ALPHA}/workloads")
+    cluster.request("GET", "/api/v1/componentstatuses/etcd-0")
     release = {"name": "chart", "manifest": f"{json.dumps(group)}\n---\n{json.dumps(deployment())}"}
     for name, content in (("chart", gzip.compress(json.dumps(release).encode())), ("damaged", b"?")):
         secret = {"metadata": {"name": name, "labels": {"status": "deployed"}}, "type": "helm.sh/release.v1"}

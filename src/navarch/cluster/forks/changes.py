@@ -7,10 +7,11 @@ from contextlib import suppress
 
 from navarch.apiserver.storage.watchcache import MALFORMED, tree_of
 from navarch.cluster.forks.origin import ACCOUNT_TOKEN
+from navarch.cluster.forks.rehearsal import OWN_BUNDLES
 from navarch.machinery.types import Obj
 from navarch.store.interface import KV
 
-RESTLESS = ("/registry/core/events/", "/registry/coordination.k8s.io/leases/")
+RESTLESS = ("/registry/core/events/", "/registry/coordination.k8s.io/leases/", f"/registry/{OWN_BUNDLES}")
 OF_THE_AUTHORITY = ("kube-root-ca.crt", "extension-apiserver-authentication", "cluster-info")
 """ConfigMaps that follow from a cluster's keys."""
 

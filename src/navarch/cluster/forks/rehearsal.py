@@ -62,7 +62,9 @@ class Rehearsal:
 
     def of_requests(self, requested: Iterable[tuple[str, str]]) -> Iterator[Finding]:
         for api_version, resource in requested:
-            yield from self._of_version("client", f"whoever asks for {resource}", api_version, resource)
+            found = self._of_version("client", f"whoever asks for {resource}", api_version, resource)
+            is_ours = resource == "componentstatuses"  # `navarch up` and `status` ask for them
+            yield from (each for each in found if each.breaks or not is_ours)
 
     def of_stored(self, kv: KV) -> Iterator[Finding]:
         """Judges an object, the clients that wrote it, and the manifests that it keeps."""
