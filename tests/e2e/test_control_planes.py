@@ -82,8 +82,15 @@ def test_the_cluster_goes_on_without_its_leader(three: Cluster) -> None:
 def test_it_comes_back_with_its_data_although_a_member_has_lost_its_own(three: Cluster) -> None:
     says(three, "apply", "-f", "-", input='{"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "kept"}}')
     three.navarch("down", "--keep-data")
+    assert "not well: etcd at" in three.navarch("status", check=False).stdout, "also without an API server"
     (three.place.state / "etcd").rename(three.place.state / "lost")
+    second = three.config.plane_folder(2) / "etcd"
+    aside = second.rename(three.place.state / "aside")
+    refusal = three.navarch("up", check=False).stderr
+    aside.rename(second)
+    assert str(second) in refusal and "navarch backup restore" in refusal, "two are too many"
     print(three.up())
+    assert "refused" not in three.navarch("status", check=False).stdout, "no alarm is left of the member's absence"
     says(three, "get", "secret", "kept")
     etcd = three.config.own_etcd()
     members = ",".join(f"https://{each}" for each in etcd.members)

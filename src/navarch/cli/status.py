@@ -25,7 +25,7 @@ def command(name: str, state_root: Path, run_root: Path, output: str) -> None:
     """
     import orjson
 
-    from navarch.cluster import lifecycle, plane_machines, state
+    from navarch.cluster import etcd_members, lifecycle, plane_machines, state
     from navarch.cluster.adminapi import AdminApi
 
     try:
@@ -38,6 +38,8 @@ def command(name: str, state_root: Path, run_root: Path, output: str) -> None:
             parts = lifecycle.parts([first]) | {"isolated copy": "not active before `navarch backup activate`"}
         try:
             parts |= lifecycle.served(AdminApi.of(config) if config else AdminApi.of_node(first))
+            if config and config.has_own_etcd and parts["API server"] == "not answering":
+                parts |= etcd_members.status(config)
             if config and config.is_balanced:
                 parts |= plane_machines.status(config)
         except FileNotFoundError:  # an `up` was interrupted before it made certificates, or the node was removed

@@ -19,6 +19,8 @@ from navarch.host.files import write_atomically
 CURRENT = 3
 FILE = "format.json"
 DATABASE = "store.db"
+ETCD_VOTERS = "etcd-voters.json"
+"""How many members of etcd on this machine have got their vote, where there are several."""
 RESTORING = "restore-unfinished"
 """A file that is there while a folder may be half old and half restored."""
 WITHHELD = "withheld-pki"

@@ -16,7 +16,9 @@ from pathlib import Path
 
 from navarch.cluster import processes
 from navarch.cluster.config import LOOPBACK, ClusterConfig, url
+from navarch.cluster.data_format import ETCD_VOTERS
 from navarch.cluster.errors import ClusterError
+from navarch.host import config_file
 from navarch.host.files import write_atomically
 from navarch.machinery.go_text import host_port
 from navarch.machinery.types import Obj
@@ -62,8 +64,18 @@ def configure(config: ClusterConfig, number: int, members: Sequence[Obj] = ()) -
 
 
 def resume(config: ClusterConfig) -> None:
-    """Configures the members that have data, or the first of a new etcd. A cluster with another store has none."""
+    """Configures the members that have data, or the first of a new etcd. A cluster with another store has none.
+
+    Raises ClusterError where too few have data to elect a leader."""
     kept = [number for number in config.planes if _has_data(config, number)]
+    voters = config_file.read(config.layout.state / ETCD_VOTERS, int)
+    if voters and not config.peer_address and len(kept) <= voters // 2:
+        lost = ", ".join(str(_folder(config, number)) for number in range(1, voters + 1) if number not in kept)
+        raise ClusterError(
+            f"etcd needs more than half of its {voters} members, and these have lost their data: {lost}\n"
+            "Put it back, or run `navarch backup restore WHERE --replace --old-cluster-is-gone`. "
+            "docs/state/control-planes.md says how to make a backup from a member that is left"
+        )
     wanted = kept or ([] if config.peer_address else [1])
     for number in config.planes:
         if config.has_own_etcd and number in wanted:
@@ -95,6 +107,8 @@ def complete(config: ClusterConfig, through: Sequence[str] = ()) -> None:
             member = added["member"]
         if member and member.get("is_learner"):
             _call(config, etcd, "MemberPromote", {"id": member["id"]})
+    if config.control_planes > 1:
+        config_file.write(config.layout.state / ETCD_VOTERS, config.control_planes)
     resume(config)  # from now on a member that loses its data does not begin an etcd of its own
 
 
@@ -111,6 +125,14 @@ def open_to_peers(config: ClusterConfig) -> None:
 def addresses(config: ClusterConfig) -> tuple[str, ...]:
     """Returns where other machines reach the members of this one."""
     return tuple(host_port(config.peer_address, config.layout.plane(number).etcd) for number in config.planes)
+
+
+def status(config: ClusterConfig) -> dict[str, str]:
+    """Asks the members themselves what is wrong, for when no API server can tell."""
+    from navarch.store.etcd.maintenance import EtcdMaintenance  # lazily: gRPC is large
+
+    alarms = asyncio.run(EtcdMaintenance(config.own_etcd()).health()).alarms
+    return {"store": "not well: " + "; ".join(alarm.message for alarm in alarms)} if alarms else {}
 
 
 def remove(config: ClusterConfig, node_name: str) -> None:

@@ -39,6 +39,8 @@ from navarch.node.layout import MachineLayout
 
 READY_SECONDS = 600.0
 """How long a part may take to come up while it lives: machines may be slow, and their disks cold."""
+ALARM_SECONDS = 15.0
+"""How long API servers get to see that an alarm of the store is over."""
 STARTS = 5
 """So often a part is started; one that died each time is given up."""
 CONTROL_PLANE_ROLE = "node-role.kubernetes.io/control-plane"
@@ -148,6 +150,8 @@ def up(config: ClusterConfig, progress: Progress, through: Sequence[str] = ()) -
         progress.say("No node or controller of this isolated copy runs before `navarch backup activate`.")
     else:
         _complete_nodes(config, progress)
+    if config.has_own_etcd and config.is_balanced:
+        _wait_for_alarms_to_end(config, progress)
     with progress.step("kubeconfig") as step:
         admin = pki.admin_kubeconfig(config)
         path = kubeconfig.add_to_user_file(config, admin)
@@ -161,6 +165,27 @@ def _complete_nodes(config: ClusterConfig, progress: Progress) -> None:
     with contextlib.suppress(OSError):  # it only fills the column ROLES
         api.request("PATCH", f"/api/v1/nodes/{config.node_name}", {"metadata": {"labels": {CONTROL_PLANE_ROLE: ""}}})
     load_images(config.nodes, progress)
+
+
+def _wait_for_alarms_to_end(config: ClusterConfig, progress: Progress) -> None:
+    """Waits until the API servers have seen the members of etcd that started after them, and tells an alarm that stays."""
+    deadline = time.monotonic() + ALARM_SECONDS
+    for plane in planes.here(config):
+        api = plane_machines.api_of(config, plane)
+        while alarm := _store_alarm(api):
+            if time.monotonic() > deadline:
+                progress.say(f"The store is not well: {alarm}")
+                return
+            time.sleep(0.2)
+
+
+def _store_alarm(api: AdminApi) -> str:
+    """Returns what an API server has last found wrong with its store; nothing where it does not answer."""
+    with contextlib.suppress(OSError):
+        (condition,) = api.get("/api/v1/componentstatuses/etcd-0")["conditions"]
+        if condition["status"] != "True":
+            return condition["message"]
+    return ""
 
 
 def prepare_machine(layout: MachineLayout, progress: Progress) -> None:
@@ -298,11 +323,9 @@ def parts(nodes: Sequence[NodeConfig]) -> dict[str, str]:
 def served(api: AdminApi) -> dict[str, str]:
     """API server and nodes -> how they are, in words."""
     found = {"API server": f"ready at {api.server}" if api.ready() else "not answering"}
-    with contextlib.suppress(OSError):
-        (condition,) = api.get("/api/v1/componentstatuses/etcd-0")["conditions"]
-        if condition["status"] != "True":
-            found["API server"] = found["API server"].replace("not answering", "not ready")
-            found["store"] = f"not well: {condition['message']}"
+    if alarm := _store_alarm(api):
+        found["API server"] = found["API server"].replace("not answering", "not ready")
+        found["store"] = f"not well: {alarm}"
     with contextlib.suppress(OSError):
         for name, hindrance in api.nodes().items():
             found[f"node {name}"] = f"NotReady: {hindrance}" if hindrance else "Ready"

@@ -17,7 +17,7 @@ from navarch.cluster import data_format, planes
 from navarch.cluster.backup import moments
 from navarch.cluster.backup.create import ENCRYPTION, FOLDERS, SETTINGS
 from navarch.cluster.backup.repository import Manifest, Repository
-from navarch.cluster.data_format import DATABASE, RESTORING, WITHHELD
+from navarch.cluster.data_format import DATABASE, ETCD_VOTERS, RESTORING, WITHHELD
 from navarch.cluster.errors import ClusterError
 from navarch.history import config as history
 from navarch.history.log import Log, rollback
@@ -29,7 +29,7 @@ from navarch.store.interface import KV
 
 IDENTITIES = ("identity", "nodes/*/identity", "admin.kubeconfig")
 """What is signed by the authority and lies outside its folder. A start makes it anew."""
-STORES = (DATABASE, f"{DATABASE}-*", f"{history.FILE}*", "etcd", "planes")
+STORES = (DATABASE, f"{DATABASE}-*", f"{history.FILE}*", "etcd", ETCD_VOTERS, "planes")
 OLD_PLANES = "/registry/core/configmaps/{}/{}".format(*planes.CONFIG_MAP)
 """Left out, or balancers would lead to the old control planes."""
 
