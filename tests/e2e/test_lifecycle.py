@@ -159,12 +159,13 @@ def test_a_second_up_changes_nothing(beside: Cluster) -> None:
     assert beside.get("pod", "stays")["status"]["containerStatuses"][0]["containerID"] == started["containerID"]
 
 
-@pytest.mark.parametrize("part", ["node", "control-plane", "containerd", "supervisor"])
+@pytest.mark.parametrize("part", ["node", "control-plane", "containerd", "supervisor", "all"])
 def test_pods_outlive_what_is_killed(beside: Cluster, part: str) -> None:
     name = f"outlives-{part}"
     started = start(beside, name)
-    if part == "supervisor":
-        os.kill(beside.process(part), signal.SIGKILL)
+    if part in ("supervisor", "all"):
+        for each in PARTS if part == "all" else [part]:
+            os.kill(beside.process(each), signal.SIGKILL)
         beside.up()
     else:
         kill(beside, part)

@@ -103,12 +103,21 @@ def _enter(node: NodeConfig) -> None:
         namespaces.enter(namespaces.NAMED / layout.label)
         namespaces.unshare(namespaces.UTS)
         socket.sethostname(node.name)
-    if survivor := process(layout, CONTAINERD) or process(layout, NODE):
+    if survivor := process(layout, CONTAINERD) or process(layout, NODE) or _surviving_shim(layout):
         namespaces.enter(Path(f"/proc/{survivor.pid}/ns/mnt"))
         return
     if not layout.is_local_node:
         node_paths.show_on_machine(layout)
     namespaces.unshare(namespaces.MOUNT)
+
+
+def _surviving_shim(layout: MachineLayout) -> Process | None:
+    """Finds the shim of a pod that has outlived all parts. In a new namespace the pod's network and volumes would be gone."""
+    if not (layout.run / f"{CONTAINERD}.pid").exists():
+        return None
+    from navarch.node import shims  # lazily: a supervisor stays small
+
+    return next(iter(shims.running(layout).values()), None)
 
 
 def prepare_mounts(layout: MachineLayout) -> None:
