@@ -16,12 +16,13 @@ from click.testing import CliRunner
 from tests.support.processes import Processes
 
 from navarch.cli.main import cli
-from navarch.cluster import data_format
+from navarch.cluster import data_format, rotation
 from navarch.cluster.backup import moments
 from navarch.cluster.backup.repository import Manifest, Repository
 from navarch.cluster.backup.sealing import Key
 from navarch.cluster.backup.storage import Folder
 from navarch.cluster.errors import ClusterError
+from navarch.machinery.deny_list import DENY_LIST
 from navarch.store import sqlitefile
 
 CONFIG_MAPS = "/api/v1/namespaces/default/configmaps"
@@ -221,3 +222,32 @@ def test_no_backup_is_made_that_could_not_be_read(backups: Backups, monkeypatch:
     monkeypatch.setattr("navarch.cluster.backup.repository.MAX_BYTES", 1000)
     assert "too large" in backups.create(status=1)
     assert len(backups.repository().ids()) == 1
+
+
+def test_damaged_backups_do_not_count_as_kept(backups: Backups) -> None:
+    repository = backups.repository()
+    (first,) = repository.readable()
+    repository.add(lambda _: replace(first, time=time.time(), objects=["0" * 40]))
+    assert "does not count" in backups.create("--keep", 2)
+    assert first.id in repository.ids()
+
+
+def test_a_store_that_was_left_behind_is_not_backed_up(backups: Backups, copy: Processes, tmp_path: Path) -> None:
+    backups.run("restore", "--data-dir", copy.directory, "--old-cluster-is-gone")
+    copy.api_server("--store", str(tmp_path / "another.db"))
+    assert "name it with --store" in backups.run("create", "--data-dir", copy.directory, status=2)
+
+
+def test_revocations_outlast_a_restore_and_lock_no_administrator_out(backups: Backups, copy: Processes) -> None:
+    restore = "restore", *backups.repository().ids(), "--data-dir", copy.directory, "--old-cluster-is-gone", "--replace"
+    backups.run(*restore)
+    copy.api_server()
+    deny_list = "configmap", DENY_LIST.name, "-n", DENY_LIST.namespace
+    copy.kubectl("create", *deny_list, "--from-literal=serial.1=stolen")
+    backups.run("create", "--data-dir", copy.directory)
+    admin = f"serial.{rotation.read(copy.directory / 'pki/admin.crt').serial_number:x}"
+    copy.kubectl("patch", *deny_list, "-p", f'{{"data": {{"serial.1": null, "{admin}": ""}}}}', check=False)
+    copy.stop()
+    assert "store.db: 2." in backups.run(*restore)
+    copy.api_server()
+    assert copy.get(*deny_list)["data"].keys() == {"serial.1", admin}

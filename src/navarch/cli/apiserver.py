@@ -213,6 +213,7 @@ def command(
             scheduler=scheduler,
             nodes=(lambda server: hollow_nodes(server, nodes)) if nodes else None,
         )
+        data_format.note_store(home, bool(store) and alone.store != home.absolute() / data_format.DATABASE)
         run_until_stopped(lambda stop_event: serve_standalone(stop_event, serving, config, alone, click.echo))
 
 

@@ -80,7 +80,7 @@ def command() -> None:
 @cluster_options
 @data_dir_option
 @click.option("--store", type=ClusterStore(), help="With --data-dir: the etcd that has its objects.")
-@click.option("--keep", type=click.IntRange(1), help="Afterwards, delete all but so many of the newest backups.")
+@click.option("--keep", type=click.IntRange(1), help="Afterwards, delete all but so many of the newest whole backups.")
 @click.option("--full", is_flag=True, help="Write everything again, in place of files that are damaged.")
 def create(
     where: str,
@@ -97,6 +97,8 @@ def create(
     from navarch.cluster.backup import create, sealing, storage
 
     if data_dir:
+        if not store:
+            _refuse_unknown_store(data_dir)
         folder, address = data_dir, _etcd(store) or data_dir / data_format.DATABASE
     elif store:
         raise click.UsageError("--store goes with --data-dir; a cluster knows its store")
@@ -118,11 +120,22 @@ def create(
             f"Backup {made.id}: {made.count} objects at revision {made.revision}, {_size(made.size)}; "
             f"{_size(repository.written)} written."
         )
-        if keep:
-            # Only older ones: two runs at once must not delete each other's.
-            older = [id for id in reversed(repository.ids()) if id < made.id]
-            if not repository.forget(older[keep - 1 :]):
-                _warn("some space is freed later: another backup may be under way")
+        if keep and not repository.forget(_surplus(repository, made, keep)):
+            _warn("some space is freed later: another backup may be under way")
+
+
+def _surplus(repository: Repository, made: Manifest, keep: int) -> list[str]:
+    """Returns the backups before the newest `keep` whole ones. None after `made` counts: two runs must not delete each other's."""
+    verified: set[str] = set()
+    if damage := repository.damage(made.id, verified):
+        raise ClusterError(f"{damage}. The new backup needs that file, so none was deleted; make one with --full")
+    older, whole = [id for id in repository.ids() if id < made.id], 1
+    while older and whole < keep:
+        if damage := repository.damage(id := older.pop(), verified):
+            _warn(f"backup {id} does not count: {damage}")
+        else:
+            whole += 1
+    return older
 
 
 @command.command("ls")
@@ -156,21 +169,14 @@ def list_(where: str, key_file: Path) -> None:
 @click.argument("id", required=False)
 def verify(where: str, key_file: Path, id: str | None) -> None:
     """Read all backups, or one, and say which are whole."""
-    from navarch.cluster.backup.sealing import UnreadableError
-
     verified: set[str] = set()
     failed = False
     with _explained():
         repository = _open(where, key_file)
         for each in _ids(repository, id):
-            try:
-                chunks = [name for name in repository.manifest(each).chunks if name not in verified]
-                repository.verify(chunks)
-                verified.update(chunks)
-                click.echo(f"{each}  whole")
-            except UnreadableError as error:
-                click.echo(f"{each}  {error}")
-                failed = True
+            damage = repository.damage(each, verified)
+            click.echo(f"{each}  {damage or 'whole'}")
+            failed |= bool(damage)
     sys.exit(int(failed))
 
 
@@ -281,7 +287,7 @@ def _chosen(repository: Repository, id: str | None, at: int | datetime | None) -
     else:
         backup = moments.having([repository.manifest(id)] if id else repository.readable(), at)
     if backup.data_format > data_format.CURRENT:
-        raise ClusterError(f"backup {backup.id} needs Navarch {backup.version} or newer; nothing was changed")
+        raise ClusterError(f"backup {backup.id} needs {data_format.newer_navarch(backup.version)}; nothing was changed")
     return backup
 
 
@@ -289,6 +295,14 @@ def _etcd(store: str | None) -> EtcdAddress | None:
     if store == OWN_ETCD:
         raise click.UsageError("--store: with --data-dir no etcd is started; give the address of one")
     return EtcdAddress.parse(store) if store and store != EMBEDDED else None
+
+
+def _refuse_unknown_store(folder: Path) -> None:
+    """Refuses a folder whose embedded store may be left over from before a move."""
+    if (folder / state.FILE).exists():
+        raise click.UsageError(f"{folder} belongs to a cluster of `navarch up`; use --name, or add --store")
+    if (folder / data_format.STORE_ELSEWHERE).exists():
+        raise click.UsageError(f"the server of {folder} was last started on another store; name it with --store")
 
 
 def _refuse_cluster_folder(folder: Path) -> None:

@@ -23,6 +23,8 @@ ETCD_VOTERS = "etcd-voters.json"
 """How many members of etcd on this machine have got their vote, where there are several."""
 RESTORING = "restore-unfinished"
 """A file that is there while a folder may be half old and half restored."""
+STORE_ELSEWHERE = "store-elsewhere"
+"""A file that is there if `navarch apiserver` was last started on another store than the folder's own."""
 WITHHELD = "withheld-pki"
 """Where an isolated copy keeps the authorities of its cluster, while it works with new ones."""
 
@@ -83,14 +85,26 @@ def check(folder: Path) -> int:
     if number > CURRENT:
         raise FormatError(
             f"the data in {folder} has format {number}, and Navarch {__version__} knows formats up to {CURRENT}; nothing "
-            f"was changed. Use Navarch {since} or newer for it, or let that run `navarch upgrade rollback --data-format {CURRENT}`"
+            f"was changed. Use {newer_navarch(since)} for it, or let that run `navarch upgrade rollback --data-format {CURRENT}`"
         )
     return number
+
+
+def newer_navarch(since: str) -> str:
+    """Names the Navarch that newer data needs. Between releases, two builds have the same number."""
+    return "a later build of Navarch" if since == __version__ else f"Navarch {since} or newer"
 
 
 def is_isolated(folder: Path) -> bool:
     """Whether the folder was restored, and nobody has said yet that the old cluster is gone."""
     return (folder / WITHHELD).exists()
+
+
+def note_store(folder: Path, is_elsewhere: bool) -> None:
+    if is_elsewhere:
+        (folder / STORE_ELSEWHERE).touch()
+    else:
+        (folder / STORE_ELSEWHERE).unlink(missing_ok=True)
 
 
 def refuse_half_restored(folder: Path) -> None:

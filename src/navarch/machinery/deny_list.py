@@ -36,6 +36,11 @@ def is_revoked(deny_list: Obj | None, der: bytes) -> bool:
     return serial in entries or any(issued < _cutoff(entries[user]) for user in users if user in entries)
 
 
+def merged(old: Mapping[str, str], new: Mapping[str, str]) -> dict[str, str]:
+    """Returns the entries that revoke all that either does."""
+    return {**old, **{key: max(old.get(key, value), value, key=_cutoff) for key, value in new.items()}}
+
+
 def _serial_key(serial: int) -> str:
     return f"serial.{serial:x}"
 

@@ -7,6 +7,7 @@ from pathlib import Path
 
 import pytest
 
+from navarch import __version__
 from navarch.cluster import data_format
 from navarch.cluster.data_format import FormatError
 from navarch.store.sqlitefile import exclusive
@@ -76,3 +77,9 @@ def test_a_number_that_no_format_can_have_is_refused(tmp_path: Path, number: str
     (tmp_path / "format.json").write_text(f'{{"format": {number}, "since": "0.1.0"}}')
     with pytest.raises(FormatError, match=r"format.json cannot be read"):
         data_format.prepare(tmp_path)
+
+
+def test_nobody_is_sent_to_the_version_that_they_have(tmp_path: Path) -> None:
+    (tmp_path / data_format.FILE).write_text(f'{{"format": 99, "since": "{__version__}"}}')
+    with pytest.raises(data_format.FormatError, match="Use a later build"):
+        data_format.check(tmp_path)

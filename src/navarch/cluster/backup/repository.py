@@ -113,9 +113,15 @@ class Repository:
         for data in _overlapped(self._read, (f"chunks/{name}" for name in chunks), READERS):
             yield msgpack.decode(data, type=list[Record])
 
-    def verify(self, chunks: Sequence[str]) -> None:
-        for _ in self.records(chunks):
-            pass
+    def damage(self, id: str, verified: set[str]) -> str:
+        """Returns why a backup cannot be read; empty where it is whole. It skips the chunks in `verified`, and adds its own."""
+        try:
+            chunks = [name for name in self.manifest(id).chunks if name not in verified]
+            for name, _ in zip(chunks, self.records(chunks), strict=True):
+                verified.add(name)
+        except UnreadableError as error:
+            return str(error)
+        return ""
 
     def _read(self, name: str) -> bytes:
         try:

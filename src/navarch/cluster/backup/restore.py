@@ -14,7 +14,7 @@ from itertools import chain
 from pathlib import Path
 
 from navarch.cluster import data_format, planes
-from navarch.cluster.backup import moments
+from navarch.cluster.backup import moments, revocations
 from navarch.cluster.backup.create import ENCRYPTION, FOLDERS, SETTINGS
 from navarch.cluster.backup.repository import Manifest, Repository
 from navarch.cluster.data_format import DATABASE, ETCD_VOTERS, RESTORING, WITHHELD
@@ -29,7 +29,7 @@ from navarch.store.interface import KV
 
 IDENTITIES = ("identity", "nodes/*/identity", "admin.kubeconfig")
 """What is signed by the authority and lies outside its folder. A start makes it anew."""
-STORES = (DATABASE, f"{DATABASE}-*", f"{history.FILE}*", "etcd", ETCD_VOTERS, "planes")
+STORES = (DATABASE, f"{DATABASE}-*", f"{history.FILE}*", "etcd", ETCD_VOTERS, "planes", data_format.STORE_ELSEWHERE)
 OLD_PLANES = "/registry/core/configmaps/{}/{}".format(*planes.CONFIG_MAP)
 """Left out, or balancers would lead to the old control planes."""
 
@@ -70,7 +70,9 @@ def unpacked(asked: Restore, folder: Path) -> Generator[tuple[Path, int]]:
         try:
             _write_files(asked, stage)
             changes = _changes_back(asked, stage / history.FILE) | {OLD_PLANES: None}
-            asyncio.run(fill(stage / DATABASE, _objects(asked, changes), above))
+            asyncio.run(
+                fill(stage / DATABASE, _with_revocations(asked, _objects(asked, changes), folder, stage), above)
+            )
             data_format.prepare(stage)
             if asked.isolated:
                 (stage / "pki").rename(stage / WITHHELD)
@@ -126,6 +128,19 @@ async def _objects(asked: Restore, changes: dict[str, KV | None]) -> AsyncGenera
         yield [KV(key, value, 0, 0) for key, value in records if key not in changes]
         await asyncio.sleep(0)  # lets Ctrl-C through
     yield [kv for kv in changes.values() if kv]
+
+
+async def _with_revocations(
+    asked: Restore, objects: AsyncGenerator[Sequence[KV]], folder: Path, stage: Path
+) -> AsyncGenerator[Sequence[KV]]:
+    """Passes the objects on, and last the deny-list, with what was revoked later."""
+    restored = None
+    async for kvs in objects:
+        restored = next((kv.value for kv in kvs if kv.key == revocations.KEY), restored)
+        yield [kv for kv in kvs if kv.key != revocations.KEY]
+    later = revocations.later_lists(asked.repository, asked.backup, folder / DATABASE)
+    if value := revocations.carry_over(restored, later, stage / "pki", asked.say):
+        yield [KV(revocations.KEY, value, 0, 0)]
 
 
 def move_objects(file: Path, store: engines.StoreAddress, above: int) -> None:
