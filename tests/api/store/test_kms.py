@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import os
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
@@ -26,6 +27,7 @@ from navarch.store.interface import Event, Write
 from navarch.store.lagging import LaggingBackend
 from navarch.store.memory import MemoryStore
 from navarch.store.shared import SharedStore
+from navarch.testing.inprocess import until
 
 PLACE = "/registry/core/secrets/default/s"
 
@@ -160,3 +162,18 @@ async def test_a_server_asks_for_the_seed_of_its_twin(tmp_path: Path):
         assert [event.value for event in seen] == [b"secret"]
         await one.close()
         await other.close()
+
+
+async def test_values_are_encrypted_anew_once_the_service_works_again(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
+):
+    monkeypatch.setattr("navarch.store.encryption.store.RETRY_SECONDS", 0.01)
+    inner = MemoryStore()
+    await inner.commit([Write(PLACE, b"{}")])
+    async with kms(tmp_path) as (service, first):
+        service.current, store = "missing", EncryptedStore(inner, first)
+        rewriting = asyncio.create_task(store.rewrite_until_done(RealWorld()))
+        await until("it has failed", lambda: "may still need their old keys" in caplog.text)
+        service.current = "k1"
+        assert await rewriting == 1
+        await store.release()

@@ -155,11 +155,15 @@ class EncryptedStore:
 
     async def rewrite_until_done(self, world: World) -> int:
         """Rewrites, and begins again after an outage: what keeps an old key is lost when that key is removed."""
+        from navarch.store.encryption.kms import KmsError
+
         while True:
             try:
                 return await self.rewrite()
             except UnavailableError as error:
                 log.warning("stored values may still need their old keys: %s", error.why)
+            except KmsError as error:
+                log.warning("stored values may still need their old keys: %s", error)
             await world.sleep(RETRY_SECONDS)
 
     async def rewrite(self) -> int:

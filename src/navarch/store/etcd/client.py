@@ -202,6 +202,8 @@ class EtcdClient:
         self._replace(connection, 1)
         if "CERTIFICATE_VERIFY_FAILED" in text:
             text = f"its certificate has expired, or is not from the authority in {self.address.ca}"
+        elif not (self._cluster or self.address.cert or "refused" in text):  # it has never answered
+            text += "; if it wants certificates, the address needs ?ca=FILE&cert=FILE&key=FILE"
         return MemberError(f"etcd at {connection.member}: {text.rpartition(f'{connection.member}: ')[2]}")
 
     def _replace(self, connection: _Connection, step: int) -> None:
