@@ -42,6 +42,7 @@ from navarch.node.layout import MAX_PLANES
     help="Where objects are kept: `etcd` starts one, and etcd://HOST:PORT,...?ca=FILE&cert=FILE&key=FILE uses yours. "
     "[default: embedded]",
 )
+@click.option("--old-store-is-gone", is_flag=True, help="With --store: go on with the objects that this etcd has.")
 @click.option(
     "--api-port", type=click.IntRange(1, 65535), help="Port of the API server. [default: 6443, or the next free]"
 )

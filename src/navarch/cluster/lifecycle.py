@@ -62,16 +62,23 @@ def ensure(place: MachineLayout, asked: options.Options, progress: Progress, ret
             state.save(config)
             up(config, progress)
         return config
-    return change(config, options.changed(config, asked), progress)
+    if asked.kubernetes_version not in (None, config.kubernetes_version):
+        raise ClusterError(
+            f"--kubernetes-version: cluster {config.name} has {config.kubernetes_version}. This checks what would break, "
+            f"and moves it: navarch upgrade apply --name {config.name} --kubernetes-version {asked.kubernetes_version}"
+        )
+    return change(config, options.changed(config, asked), progress, asked.old_store_is_gone)
 
 
-def change(config: ClusterConfig, wanted: ClusterConfig, progress: Progress) -> ClusterConfig:
+def change(
+    config: ClusterConfig, wanted: ClusterConfig, progress: Progress, old_store_is_gone: bool = False
+) -> ClusterConfig:
     """Brings a cluster up with another configuration, and returns that. Raises ClusterError."""
     _judge_encryption(wanted.nodes[0])
     _judge_move(config, wanted, progress)
     if wanted.store != config.store:
         with progress.step("store changed", "the copy of the store"):
-            store_choice.move(config, wanted)
+            store_choice.move(config, wanted, old_store_is_gone)
     state.save(wanted)
     if (changes := options.differences(config, wanted)) or wanted.is_balanced != config.is_balanced:
         with progress.step("changed options") as step:

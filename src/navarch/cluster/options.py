@@ -24,7 +24,7 @@ FAMILIES = {"ipv4": (4,), "ipv6": (6,), "dual": (4, 6)}
 class Options:
     """The options of `navarch up`.
 
-    None keeps a setting, or takes the default in a new cluster. But for the last two, each sets the field of its name in the
+    None keeps a setting, or takes the default in a new cluster. But for the last three, each sets the field of its name in the
     configuration, its spec or its layout."""
 
     api_port: int | None = None
@@ -49,6 +49,7 @@ class Options:
     envoy: str | None = None
     ip_family: str | None = None
     nodes: int | None = None
+    old_store_is_gone: bool = False
 
 
 def created(place: MachineLayout, options: Options = Options()) -> ClusterConfig:

@@ -18,20 +18,26 @@ from navarch.store import engines
 from navarch.store.interface import OWN, UnavailableError
 
 
-def move(config: ClusterConfig, wanted: ClusterConfig) -> None:
+def move(config: ClusterConfig, wanted: ClusterConfig, old_is_gone: bool) -> None:
     """Copies the objects while no control plane runs, and saves `wanted`. Until then the old store counts. Raises ClusterError."""
     from navarch.cluster.moving import copying  # lazily: it needs gRPC
 
     source, destination = (start_own_etcd(c) if c.has_own_etcd else c.store_address for c in (config, wanted))
     is_ours = wanted.store in (EMBEDDED, OWN_ETCD)
     if not is_ours and not _has_objects(source) and _has_objects(destination):
-        return  # the old store is gone, or has a new address
+        if old_is_gone:
+            return
+        raise ClusterError(
+            f"--store: {source} does not answer or is empty, and the objects in {destination} may be out of date; "
+            "nothing was changed. To go on with them as they are, add --old-store-is-gone"
+        )
     if _has_objects(destination) and asyncio.run(copying.is_same_etcd(source, destination)):
         return
     if config.peer_address:
         raise ClusterError(
             "--store: control planes on other machines would go on writing to the old store. "
-            "Stop them all, run `navarch store copy`, stop the old etcd, and then run this on each machine"
+            "Stop them all, run `navarch store copy`, stop the old etcd, and then run this on each machine, "
+            "with --old-store-is-gone"
         )
     if is_empty(source):
         raise ClusterError(f"--store: {source} has no objects to move; `navarch backup restore` brings them back")

@@ -1,4 +1,4 @@
-"""How long `up` waits for a cluster's parts."""
+"""How long `up` waits for a cluster's parts, and what it refuses."""
 
 from __future__ import annotations
 
@@ -8,11 +8,14 @@ from pathlib import Path
 
 import pytest
 
-from navarch.cluster import progress
+from navarch.cluster import lifecycle, progress, state
+from navarch.cluster.config import ClusterConfig
 from navarch.cluster.errors import ClusterError
 from navarch.cluster.lifecycle import wait_until_ready
+from navarch.cluster.options import Options
 from navarch.cluster.processes import NODE, SUPERVISOR
 from navarch.cluster.progress import Step
+from navarch.host import config_file
 from navarch.host.supervisor import Process
 from navarch.node.layout import MachineLayout
 
@@ -58,3 +61,9 @@ def test_nobody_waits_for_parts_that_nobody_starts(config: MachineLayout) -> Non
     (config.run / f"{SUPERVISOR}.pid").unlink()
     with pytest.raises(ClusterError, match="the supervisor is not there any more"):
         wait_until_ready(lambda: "the kubelet", config, Step(""), NODE)
+
+
+def test_another_release_is_left_to_upgrade(config: MachineLayout) -> None:
+    config_file.write(config.state / state.FILE, ClusterConfig(layout=config, node_name="a"))
+    with pytest.raises(ClusterError, match="navarch upgrade apply"):
+        lifecycle.ensure(config, Options(kubernetes_version="1.37"), progress.Progress())
