@@ -82,7 +82,7 @@ def test_one_apply_is_shown_and_undone(server: Processes, namespace: str) -> Non
     assert "-  version: one\n+  version: two\n" in me.navarch("history cm settings -p")
     assert "image: web:one" in me.navarch(f"get deployment web --at {first}")
     assert "did not exist" in me.navarch(f"get service two --at {first}", 1)
-    assert "complete only since" in me.navarch("get service two --at 2001-01-01", 1)
+    assert "`start` names that moment" in me.navarch("get service two --at 2001-01-01", 1)
     assert f"--- /dev/null\n+++ Service {namespace}/two" in me.navarch(f"diff {first}")
 
     assert "+  version: one" in me.navarch(f"undo --command {command}", 1, input="n\n")

@@ -61,6 +61,11 @@ INTERNAL = ("agent", "balancer", "controlplane", "forked", "supervise")
 """What `up` and `fork` start."""
 COMMANDS = (*(name for section in SECTIONS.values() for name in section), *INTERNAL)
 """The module is cli/<name with '-' as '_'>.py, and has a click command `command`."""
+OPTION_HINTS = {
+    "serial": "certificates are named with an option: --serial HEX (see `navarch certificate list`) or --user USER",
+    "release": "a release is named with an option: --kubernetes-version RELEASE",
+}
+"""A parameter -> what a stray word most likely means in a command that has it."""
 
 
 class LazyGroup(click.Group):
@@ -94,6 +99,7 @@ class LazyGroup(click.Group):
             if "unexpected extra argument" not in error.message or all(p.name != "state_root" for p in command.params):
                 raise
             hint = "another cluster is named with an option: --name CLUSTER"
+            hint = next((OPTION_HINTS[p.name] for p in command.params if p.name in OPTION_HINTS), hint)
             raise click.UsageError(f"{error.message}; {hint}", error.ctx) from None
 
     def format_commands(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:

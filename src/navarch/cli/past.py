@@ -40,6 +40,13 @@ def object_options(function: F) -> F:
     """The cluster, the namespace, and KIND NAME."""
     text = "Only this namespace. [default: all; with a NAME that of the context]"
     function = click.option("-n", "--namespace", default="", help=text)(function)
+    function = click.option(
+        "-A",
+        "--all-namespaces",
+        is_flag=True,
+        expose_value=False,
+        help="As in kubectl; without -n or a NAME it is the default.",
+    )(function)
     return cluster_options(click.argument("words", nargs=-1, metavar="[KIND [NAME]]")(function))
 
 

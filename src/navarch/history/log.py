@@ -54,7 +54,9 @@ class Span(NamedTuple):
     last: int
 
     def too_old(self) -> NotKeptError:
-        return NotKeptError(f"history is complete only since {rfc3339(self.time)} (revision {self.first})")
+        return NotKeptError(
+            f"history is complete only since {rfc3339(self.time)} (revision {self.first}); `start` names that moment"
+        )
 
 
 class Change(NamedTuple):
