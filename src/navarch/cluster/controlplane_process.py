@@ -18,13 +18,13 @@ from navarch.api import features
 from navarch.apiserver.config import ApiServerConfig
 from navarch.apiserver.outbound.reverse_proxy import KubeletAccess
 from navarch.apiserver.server import ApiServer
-from navarch.cluster import hardening, kubeconfig, listen_address, pki, rotation, state, twin
+from navarch.cluster import hardening, kubeconfig, listen_address, pki, planes, rotation, state, twin
 from navarch.cluster.addons import classes, objects
 from navarch.cluster.apiserver_files import AccessFiles, with_front_proxy
 from navarch.cluster.component_server import Serving
 from navarch.cluster.config import NODE_PORT_RANGE, ClusterConfig
 from navarch.cluster.controlplane import ApiProcess, ControlPlane, ServingConfig, done_before
-from navarch.cluster.leadership import lead, until_lost
+from navarch.cluster.leadership import lead, loss_ungrouped, until_lost
 from navarch.cluster.own_store import open_own
 from navarch.history import config as history
 from navarch.host.files import exclusively
@@ -106,7 +106,8 @@ class ControlPlaneProcess:
         log.info("API server ready at port %d", api.port)
         plane = ControlPlane(api.server)
         try:
-            await done_before(stop_event, self._serve(api, plane))
+            with loss_ungrouped():
+                await done_before(stop_event, self._serve(api, plane))
         finally:
             await plane.stop()
             await api.stop()
@@ -115,7 +116,7 @@ class ControlPlaneProcess:
         await objects.publish(server.system, self._config.spec)
         await classes.give_ingress_class(server.system)
         if self._config.is_balanced:
-            await twin.publish(server, self._config)
+            await twin.publish(server, self._config, self._names)
 
     async def _serve(self, api: ApiProcess, plane: ControlPlane) -> None:
         config, number = self._config, self._number
@@ -138,7 +139,9 @@ class ControlPlaneProcess:
     async def _lead(self, api: ApiProcess, plane: ControlPlane) -> None:
         spec, paths = self._config.spec, self._paths
         await self._serve_components(plane)
-        await plane.start(spec, paths.ca_cert.read_text(), signing=paths.authority(), more=self._own_controllers())
+        await plane.start(
+            spec, paths.ca_cert.read_text(), signing=paths.authority(), more=self._own_controllers(api.server)
+        )
         await self._start_cloud(plane)
         gc.collect()
         gc.freeze()
@@ -161,7 +164,7 @@ class ControlPlaneProcess:
             except (OSError, ValueError) as error:
                 log.error("certificates and addresses stay as they are: %s", error)
 
-    def _own_controllers(self) -> list[Entry]:
+    def _own_controllers(self, server: ApiServer) -> list[Entry]:
         """Returns the controllers that only a real cluster has. They are imported while the API server answers already."""
         from navarch.cluster.addons.definitions import DefinitionController, built_in
         from navarch.cluster.addons.services import AddonServiceController
@@ -169,12 +172,14 @@ class ControlPlaneProcess:
         from navarch.controllers.registry import Entry
 
         spec, first = self._config.spec, self._config.node_name
+
+        def reserved() -> Reserved:
+            return Reserved(first, self._names, spec.cidrs, planes.names_elsewhere(twin.entries(server), first))
+
         return [
             Entry(DefinitionController(built_in(), self._world), objects.ADDON_MANAGER, 1),
             Entry(AddonServiceController(spec, first, self._world), objects.ADDON_MANAGER),
-            Entry(
-                ServingApprovingController(lambda: Reserved(first, self._names, spec.cidrs)), objects.ADDON_MANAGER, 1
-            ),
+            Entry(ServingApprovingController(reserved), objects.ADDON_MANAGER, 1),
         ]
 
     async def _start_cloud(self, plane: ControlPlane) -> None:

@@ -10,8 +10,8 @@ import asyncio
 import logging
 import os
 import socket
-from collections.abc import Awaitable, Callable
-from contextlib import suppress
+from collections.abc import Awaitable, Callable, Generator
+from contextlib import contextmanager, suppress
 
 from navarch.apiserver.server import ApiServer
 from navarch.client.resources import LEASES
@@ -27,6 +27,17 @@ RELEASE_SECONDS = 2.0
 
 class LostError(ConnectionError):
     """The process has lost its store or its lead, and must start anew."""
+
+
+@contextmanager
+def loss_ungrouped() -> Generator[None]:
+    """Takes a LostError out of a task group's exceptions, so that the process ends with one line."""
+    try:
+        yield
+    except ExceptionGroup as group:
+        if all(isinstance(error, LostError) for error in group.exceptions):
+            raise group.exceptions[0] from None
+        raise
 
 
 async def lead(

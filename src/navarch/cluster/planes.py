@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import ipaddress
 import logging
-from collections.abc import Mapping
-from dataclasses import dataclass
+from collections.abc import Collection, Mapping
+from dataclasses import dataclass, field, replace
 
 from navarch.cluster.config import LOOPBACK, ClusterConfig
 from navarch.host import config_file
@@ -24,6 +24,8 @@ class Plane:
     name: str
     address: str
     ports: PlanePorts
+    names: tuple[str, ...] = field(default=(), compare=False)
+    """The names and addresses in its certificate."""
 
     def __post_init__(self) -> None:
         ipaddress.ip_address(self.address)
@@ -35,9 +37,10 @@ def here(config: ClusterConfig, address: str = LOOPBACK) -> list[Plane]:
     return [Plane(config.plane_name(number), address, config.layout.plane(number)) for number in config.planes]
 
 
-def entry(config: ClusterConfig) -> dict[str, str]:
+def entry(config: ClusterConfig, names: Collection[str]) -> dict[str, str]:
     """Returns this machine's part of the ConfigMap's data."""
-    return {config.node_name: config_file.encode(here(config, config.outer_address()))}
+    own = [replace(plane, names=tuple(sorted(names))) for plane in here(config, config.outer_address())]
+    return {config.node_name: config_file.encode(own)}
 
 
 def elsewhere(data: Mapping[str, str], node_name: str) -> list[Plane]:
@@ -49,3 +52,11 @@ def elsewhere(data: Mapping[str, str], node_name: str) -> list[Plane]:
         except ValueError as error:
             log.warning("ConfigMap %s, %s: %s", CONFIG_MAP.name, name, error)
     return found
+
+
+def names_elsewhere(data: Mapping[str, str], node_name: str) -> dict[str, set[str]]:
+    """Returns the names and addresses of the other machines' control planes, by their nodes."""
+    return {
+        node: {name for plane in elsewhere({node: text}, node_name) for name in (plane.address, *plane.names)}
+        for node, text in data.items()
+    }

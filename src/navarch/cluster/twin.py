@@ -36,9 +36,9 @@ async def run(api: ApiProcess, config: ClusterConfig, number: int) -> None:
         await asyncio.Event().wait()
 
 
-async def publish(server: ApiServer, config: ClusterConfig) -> None:
+async def publish(server: ApiServer, config: ClusterConfig, names: frozenset[str]) -> None:
     """Writes this machine's entry among the control planes."""
-    (namespace, name), entry = planes.CONFIG_MAP, await asyncio.to_thread(planes.entry, config)
+    (namespace, name), entry = planes.CONFIG_MAP, await asyncio.to_thread(planes.entry, config, names)
     with suppress(StatusError):  # mostly it is there
         await server.system.create(CONFIG_MAPS, {"metadata": {"name": name}}, namespace)
     try:
@@ -47,14 +47,14 @@ async def publish(server: ApiServer, config: ClusterConfig) -> None:
         log.warning("other machines are not told of this control plane: %s", error)
 
 
-def _entries(server: ApiServer) -> dict[str, str]:
+def entries(server: ApiServer) -> dict[str, str]:
     return get(server.core.lookup(GroupResource("", "configmaps"), *planes.CONFIG_MAP) or {}, "data") or {}
 
 
 async def _ask_leader(server: ApiServer, config: ClusterConfig, request: Request) -> Response:
     """Passes on a question that this server has allowed."""
     lease = server.core.lookup(GroupResource("coordination.k8s.io", "leases"), "kube-system", LEASE) or {}
-    known = {each.name: each for each in (*planes.elsewhere(_entries(server), config.node_name), *planes.here(config))}
+    known = {each.name: each for each in (*planes.elsewhere(entries(server), config.node_name), *planes.here(config))}
     if (leader := known.get(get(lease, "spec", "holderIdentity"))) and not request.param("forwarded"):
         paths = pki.paths(config)
         tls = ssl.create_default_context(cafile=paths.ca_cert)

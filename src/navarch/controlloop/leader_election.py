@@ -62,13 +62,12 @@ class Elector:
 
     async def _renew(self) -> None:
         """Returns when no renewal got through for `renew_seconds`."""
-        renewed = self._world.monotonic()
-        while True:
-            await self._world.sleep(self._election.retry_seconds)
-            if await self.attempt():
-                renewed = self._world.monotonic()
-            elif self._world.monotonic() - renewed >= self._election.renew_seconds:
-                return
+        with suppress(TimeoutError):
+            while True:
+                await self._world.sleep(self._election.retry_seconds)
+                async with asyncio.timeout(self._election.renew_seconds):
+                    while not await self.attempt():
+                        await self._world.sleep(self._election.retry_seconds)
 
     async def release(self) -> None:
         """Gives the lead up, so that another need not wait for the lease to run out."""

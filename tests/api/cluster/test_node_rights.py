@@ -14,21 +14,32 @@ from navarch.api.well_known import JOINING_NODES, LOCAL_PROVISIONER
 from navarch.apiserver.request import User
 from navarch.apiserver.server import ApiServer
 from navarch.client.interface import Client
-from navarch.client.resources import CONFIG_MAPS, NODES, PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, PODS, SECRETS
-from navarch.cluster import pki
+from navarch.client.resources import (
+    CONFIG_MAPS,
+    NODES,
+    PERSISTENT_VOLUME_CLAIMS,
+    PERSISTENT_VOLUMES,
+    PODS,
+    SECRETS,
+)
+from navarch.cluster import pki, planes
 from navarch.cluster.addons.objects import ADDON_MANAGER, STANDARD, publish
 from navarch.cluster.certificates import Authority
 from navarch.cluster.controlplane import ControlPlane
 from navarch.controllers.certificates.serving_approver import Reserved, ServingApprovingController
 from navarch.controllers.registry import Entry
 from navarch.controlloop.plan import Create
+from navarch.host import config_file
 from navarch.kubelet.certificate_manager import CertificateManager
 from navarch.kubelet.volumes.provisioner import LocalProvisioner, ObservedClaim
 from navarch.machinery.errors import StatusError
+from navarch.node.layout import MachineLayout
 from navarch.node.spec import CONFIG_MAP, ClusterSpec
 from navarch.testing.inprocess import api_server, until
 
-RESERVED = Reserved("first", {"kubernetes", "first", "192.0.2.1"}, ClusterSpec().cidrs)
+SECOND = planes.Plane("second", "192.0.2.20", MachineLayout().plane(1), ("api.example.com", "192.0.2.21"))
+ELSEWHERE = planes.names_elsewhere({"second": config_file.encode([SECOND])}, "first")
+RESERVED = Reserved("first", {"kubernetes", "first", "192.0.2.1"}, ClusterSpec().cidrs, ELSEWHERE)
 
 
 @pytest.fixture
@@ -53,6 +64,9 @@ async def test_a_token_adds_a_node_but_takes_none_over(server: ApiServer, tmp_pa
     await CertificateManager(tmp_path / "b.pem", "b", thief, server.world).renew()
     with pytest.raises(StatusError, match='a node "a" exists already'):
         await CertificateManager(tmp_path / "a.pem", "a", thief, server.world).renew()
+    for name in ("A", "a.", "a/b", ""):
+        with pytest.raises(StatusError, match="no valid name"):
+            await CertificateManager(tmp_path / "bad.pem", name, thief, server.world).renew()
     assert await thief.get(CONFIG_MAPS, CONFIG_MAP.name, CONFIG_MAP.namespace)
     for who, resource in (
         (thief, SECRETS),
@@ -69,6 +83,8 @@ async def test_a_token_adds_a_node_but_takes_none_over(server: ApiServer, tmp_pa
     [
         ("b", "192.0.2.1", "belongs to the API server"),
         ("kubernetes", "192.0.2.3", "belongs to the API server"),
+        ("b", "192.0.2.21", "belongs to the API server"),
+        ("api.example.com", "192.0.2.3", "belongs to the API server"),
         ("KUBERNETES", "192.0.2.3", "no valid name"),
         ("kubernetes.", "192.0.2.3", "no valid name"),
         ("b", "192.0.2.2", "belongs to node a"),
@@ -84,7 +100,7 @@ async def test_no_node_passes_for_another_server(
         await CertificateManager(tmp_path / "pem", name, node(server, name), server.world, addresses=[address]).renew()
 
 
-@pytest.mark.parametrize(("name", "address"), [("a", "192.0.2.9"), ("first", "192.0.2.1")])
+@pytest.mark.parametrize(("name", "address"), [("a", "192.0.2.9"), ("first", "192.0.2.1"), ("second", "192.0.2.20")])
 async def test_a_node_with_a_new_address_gets_a_new_certificate(
     server: ApiServer, tmp_path: Path, name: str, address: str
 ) -> None:

@@ -28,6 +28,7 @@ from navarch.apiserver.admission.nodeobjects import (
 from navarch.apiserver.auth.interface import Attributes
 from navarch.apiserver.storage.watchcache import CacheSet
 from navarch.machinery import trees
+from navarch.machinery.names import dns1123_subdomain
 from navarch.machinery.types import GroupResource, Obj
 
 PODS = GroupResource("", "pods")
@@ -97,7 +98,11 @@ class NodeRestriction(BasePlugin):
 
     def _check_joining(self, request: AdmissionRequest) -> None:
         name = _requested_name(request) if request.resource == CERTIFICATES else None
-        if name and self._nodes.get("", node := name.removeprefix(NODE_PREFIX)):
+        if not name:
+            return
+        if dns1123_subdomain(node := name.removeprefix(NODE_PREFIX)):
+            raise refuse(request, f"{node!r} is no valid name for a node")
+        if self._nodes.get("", node):
             why = f'a node "{node}" exists already; choose another --node-name, or first: navarch node remove {node}'
             raise refuse(request, why)
 

@@ -7,8 +7,8 @@ with a certificate for the API server's name or address would be believed by eve
 from __future__ import annotations
 
 import ipaddress
-from collections.abc import Callable, Collection, Sequence
-from dataclasses import dataclass
+from collections.abc import Callable, Collection, Mapping, Sequence
+from dataclasses import dataclass, field
 
 from navarch.api.certificates import requests
 from navarch.api.certificates.certificatesigningrequest import DENIED, decoded
@@ -27,6 +27,11 @@ class Reserved:
     node: str
     names: Collection[str]
     cidrs: Sequence[str]
+    elsewhere: Mapping[str, Collection[str]] = field(default_factory=dict[str, Collection[str]])
+    """The names and addresses of other machines' API servers, by the node that runs beside them."""
+
+    def denied_to(self, node: str) -> set[str]:
+        return set(self.names).union(*self.elsewhere.values()).difference(self.elsewhere.get(node, ()))
 
 
 @dataclass(frozen=True, slots=True)
@@ -83,7 +88,7 @@ def objection(observed: Observed) -> str:
         for other in observed.nodes
         for address in node_addresses(other, "InternalIP")
         if other["metadata"]["name"] != node
-    } | dict.fromkeys(reserved.names, "the API server")
+    } | dict.fromkeys(reserved.denied_to(node), "the API server")
     if taken := next((each for each in (*names, *addresses) if each in holders), ""):
         return f"{taken} belongs to {holders[taken]}"
     if "svc" in node.split(".")[2:]:
