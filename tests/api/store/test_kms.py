@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import os
-from collections.abc import AsyncIterator
+from collections.abc import AsyncGenerator
 from contextlib import asynccontextmanager
 from pathlib import Path
 from typing import Any
@@ -76,7 +76,7 @@ class Handlers(grpc.GenericRpcHandler):
 
 
 @asynccontextmanager
-async def kms(directory: Path) -> AsyncIterator[tuple[Service, Rules]]:
+async def kms(directory: Path) -> AsyncGenerator[tuple[Service, Rules]]:
     service, socket = Service(), f"unix://{directory}/kms.sock"
     server = grpc.aio.server()
     server.add_generic_rpc_handlers((Handlers(service),))
