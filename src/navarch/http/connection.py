@@ -74,9 +74,9 @@ class HttpConnection(asyncio.Protocol):
 
     # -- the transport's callbacks
 
-    def connection_made(self, transport: Any) -> None:
+    def connection_made(self, transport: Any, unread: bool = True) -> None:
         self._transport = transport
-        if self.server.gives_away(transport) or not self.server.admit(self):
+        if (unread and self.server.gives_away(transport)) or not self.server.admit(self):
             transport.abort()
             return
         transport.set_write_buffer_limits(HIGH_WATER, LOW_WATER)

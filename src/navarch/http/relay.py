@@ -74,6 +74,8 @@ class Relayed(asyncio.Protocol):
 
     def connection_made(self, transport: Any) -> None:
         self._transport = transport
+        if self._connection.server.gives_away(transport):  # now, since what is read here would be lost
+            transport.abort()
 
     def data_received(self, data: bytes) -> None:
         self._received += data
@@ -81,7 +83,7 @@ class Relayed(asyncio.Protocol):
             return
         host, _, port = self._received[:GREETING_BYTES].decode().partition(" ")
         self._transport.set_protocol(self._connection)
-        self._connection.connection_made(self._transport)
+        self._connection.connection_made(self._transport, unread=False)
         self._connection.peer_address = host, int(port)
         if (rest := self._received[GREETING_BYTES:]) and not self._transport.is_closing():
             self._connection.data_received(rest)

@@ -12,9 +12,11 @@ from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass
 from email.utils import formatdate
+from functools import partial
 
 from navarch.http.connection import HttpConnection
 from navarch.http.messages import REVOKED, Connection, Handler, Request, Response
+from navarch.http.relay import Relayed
 from navarch.http.tls import ServerContexts, TlsConfig
 
 log = logging.getLogger(__name__)
@@ -105,9 +107,14 @@ class Server:
             loop.remove_reader(source.fileno())
         for descriptor in descriptors:
             accepted = socket.socket(fileno=descriptor)
-            task = loop.create_task(loop.connect_accepted_socket(lambda: HttpConnection(self), accepted))
+            task = loop.create_task(loop.connect_accepted_socket(partial(self._protocol_for, accepted), accepted))
             self._taking.add(task)
             task.add_done_callback(self._taking.discard)
+
+    def _protocol_for(self, accepted: socket.socket) -> asyncio.Protocol:
+        """Only relays come by a unix socket."""
+        connection = HttpConnection(self)
+        return Relayed(connection) if accepted.family == socket.AF_UNIX else connection
 
     async def move(self, host: str | list[str]) -> None:
         """Listens at other addresses from now on; connections stay. Where it cannot, it stays where it was and raises OSError."""
