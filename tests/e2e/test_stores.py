@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import shutil
 import subprocess
 from collections.abc import Generator
 from concurrent.futures import ThreadPoolExecutor
@@ -93,3 +94,10 @@ def test_two_api_processes_and_etcdctl_share_the_embedded_store(fresh: Cluster) 
     endpoint = f"--endpoints=unix://{fresh.config.etcd_socket_path}"
     found = subprocess.check_output(["etcdctl", endpoint, "get", "--prefix", "--keys-only", "/registry/core/nodes/"])
     assert len(found.split()) == 1
+
+
+def test_an_etcd_that_has_lost_its_data_does_not_start_empty(fresh: Cluster) -> None:
+    fresh.up("--store", "etcd")
+    fresh.navarch("down", "--keep-data")
+    shutil.rmtree(fresh.place.state / "etcd")
+    assert "navarch backup restore" in fresh.navarch("up", check=False).stderr

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import io
+import itertools
 from collections.abc import Generator
 from contextlib import AsyncExitStack, suppress
 from email.message import Message
@@ -32,13 +33,16 @@ REPLICAS, NEEDED = 20, 18
 
 
 class SimulatedApi(AdminApi):
-    """The simulation runs while a command asks it something, or sleeps."""
+    """The simulation runs while a command asks it something, or sleeps. Some evictions lose their connection."""
 
     def __init__(self, runner: asyncio.Runner, client: Client) -> None:
         self.runner, self.client = runner, client
+        self._evictions = itertools.count()
 
     def request(self, method: str, path: str, body: Obj | None = None, timeout: float = 30) -> Any:
         path, _, query = path.partition("?")
+        if path.endswith("/eviction") and next(self._evictions) % 7 == 0:
+            raise ConnectionResetError
         try:
             if method == "PATCH":
                 return self.runner.run(self.client.patch(NODES, path.rpartition("/")[2], body))

@@ -29,27 +29,42 @@ def to_evict(pods: Iterable[Obj]) -> list[Obj]:
 
 def drain(api: AdminApi, name: str, force: bool, seconds: float, progress: Progress) -> None:
     """Closes the node to new pods, and evicts its own as fast as their disruption budgets allow. Raises ClusterError and OSError."""
-
-    def pods() -> list[Obj]:
-        return to_evict(api.get(f"/api/v1/pods?fieldSelector=spec.nodeName={name}")["items"])
-
-    bare = [pod for pod in pods() if not objects.controller_of(pod) and not objects.is_terminal(pod)]
+    bare = [pod for pod in _pods_on(api, name) if not objects.controller_of(pod) and not objects.is_terminal(pod)]
     if bare and not force:
         raise ClusterError(f"no controller would replace these pods: {_names(bare)}; --force evicts them nevertheless")
     with progress.step(f"node {name} drained") as step:
         api.request("PATCH", f"/api/v1/nodes/{name}", {"spec": {"unschedulable": True}})
         deadline = time.monotonic() + seconds
-        while left := pods():
-            refusals = [why for pod in left if not objects.is_deleting(pod) and (why := _evict(api, pod))]
-            step.waits_for = refusals[0] if refusals else f"the end of {_names(left)}"
-            if hindrance_of(api.get(f"/api/v1/nodes/{name}")):
-                step.waits_for += f" (the node is not ready; if it is gone for good: navarch node remove {name})"
+        while waits_for := _evict_all(api, name):
+            step.waits_for = waits_for
             if time.monotonic() > deadline:
                 raise ClusterError(
                     f"--timeout: after {seconds:.0f} s it still waits for {step.waits_for}\n"
                     f"The node takes no new pods until: kubectl uncordon {name}"
                 )
             time.sleep(PAUSE_SECONDS)
+
+
+def _pods_on(api: AdminApi, node: str) -> list[Obj]:
+    return to_evict(api.get(f"/api/v1/pods?fieldSelector=spec.nodeName={node}")["items"])
+
+
+def _evict_all(api: AdminApi, node: str) -> str:
+    """Asks once for each pod to go, and returns what is to be waited for; empty where none is left."""
+    try:
+        if not (left := _pods_on(api, node)):
+            return ""
+        refusals = [why for pod in left if not objects.is_deleting(pod) and (why := _evict(api, pod))]
+        waits_for = refusals[0] if refusals else f"the end of {_names(left)}"
+        if hindrance_of(api.get(f"/api/v1/nodes/{node}")):
+            waits_for += f" (the node is not ready; if it is gone for good: navarch node remove {node})"
+        return waits_for
+    except urllib.error.HTTPError as error:
+        if "Retry-After" not in error.headers:
+            raise
+        return f"the API server ({message_of(error)})"
+    except OSError as error:  # a control plane has died, and another takes over
+        return f"the API server to answer ({error})"
 
 
 def _evict(api: AdminApi, pod: Obj) -> str:

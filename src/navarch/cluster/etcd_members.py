@@ -68,11 +68,13 @@ def resume(config: ClusterConfig) -> None:
 
     Raises ClusterError where too few have data to elect a leader."""
     kept = [number for number in config.planes if _has_data(config, number)]
+    if not config.has_own_etcd:
+        (config.layout.state / ETCD_VOTERS).unlink(missing_ok=True)
     voters = config_file.read(config.layout.state / ETCD_VOTERS, int)
     if voters and not config.peer_address and len(kept) <= voters // 2:
         lost = ", ".join(str(_folder(config, number)) for number in range(1, voters + 1) if number not in kept)
         raise ClusterError(
-            f"etcd needs more than half of its {voters} members, and these have lost their data: {lost}\n"
+            f"etcd needs more than half of its members, and these have lost their data: {lost}\n"
             "Put it back, or run `navarch backup restore WHERE --replace --old-cluster-is-gone`. "
             "docs/state/control-planes.md says how to make a backup from a member that is left"
         )
@@ -107,8 +109,7 @@ def complete(config: ClusterConfig, through: Sequence[str] = ()) -> None:
             member = added["member"]
         if member and member.get("is_learner"):
             _call(config, etcd, "MemberPromote", {"id": member["id"]})
-    if config.control_planes > 1:
-        config_file.write(config.layout.state / ETCD_VOTERS, config.control_planes)
+    config_file.write(config.layout.state / ETCD_VOTERS, config.control_planes)
     resume(config)  # from now on a member that loses its data does not begin an etcd of its own
 
 
