@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+from collections.abc import Generator
 from pathlib import Path
 
 import click
@@ -49,6 +50,17 @@ kind: PersistentVolumeClaim
 metadata: {name: data}
 spec: {storageClassName: CLASS, accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Mi}}}
 """
+
+
+@pytest.fixture(scope="module")
+def server(tmp_path_factory: pytest.TempPathFactory) -> Generator[Processes]:
+    """A server of this file's own: the hollow nodes of the shared one write as the administrator, whose last command is undone here."""
+    made = Processes(tmp_path_factory.mktemp("history"))
+    try:
+        made.api_server("--controllers", "--scheduler")
+        yield made
+    finally:
+        made.stop()
 
 
 class Person:
