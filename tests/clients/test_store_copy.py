@@ -19,6 +19,7 @@ from navarch.cluster.moving import layout
 from navarch.cluster.moving.copying import copy, revision_of
 from navarch.cluster.moving.translation import Translation
 from navarch.machinery.clock import RealWorld
+from navarch.machinery.types import Obj
 from navarch.store import engines
 from navarch.store.encryption import configuration
 from navarch.store.etcd.client import EtcdClient
@@ -30,6 +31,11 @@ MANY = {f"/registry/core/configmaps/a/{number}": b"%d" % number for number in ra
 
 async def pages(values: dict[str, bytes]) -> AsyncGenerator[Sequence[KV]]:
     yield [KV(key, value, 0, 0) for key, value in values.items()]
+
+
+def lasting(objects: dict[str, Obj]) -> dict[str, Obj]:
+    """Leaves out events: the recorded one is older than an hour, so the server removes it."""
+    return {uid: obj for uid, obj in objects.items() if obj["kind"] != "Event"}
 
 
 @pytest.fixture
@@ -92,7 +98,7 @@ async def test_objects_come_from_a_kube_apiserver_and_go_back(client: EtcdClient
 
     shutil.copy(KEYS, processes.directory)
     processes.api_server()
-    assert served(processes, *MANIFESTS) == recorded["served"]
+    assert lasting(served(processes, "--ignore-not-found", *MANIFESTS)) == lasting(recorded["served"])
     assert_allocations_hold(processes)
 
 

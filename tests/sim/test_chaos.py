@@ -13,7 +13,7 @@ from navarch.sim.chaos import simulate, simulate_many
 RUNS = int(os.environ.get("NAVARCH_SIM_RUNS", "200"))
 """`script/suite chaos` has more."""
 BATCH = 100
-ONCE_BROKEN = (1, 3, 37, 95, 466)
+ONCE_BROKEN = (1, 3, 37, 44, 95, 466)
 """Seeds that broke a promise once. What each met is another thing now; the faults that they found have tests of their own
 (an in-process watch that ended while its last batch was used, in tests/api/apiserver/test_inprocess_watches.py)."""
 

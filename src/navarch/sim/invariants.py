@@ -63,6 +63,8 @@ class InvariantChecker:
 
     def observe(self, event: Event, now: float, last_lost: float) -> list[str]:
         """Takes in one change; returns what it violates. `last_lost`: when a controller last missed an answer."""
+        if not event.key.startswith(ROOT):  # the store's own notes are no objects
+            return []
         group, resource, name = event.key.removeprefix(ROOT).split("/", 2)
         objects = self._objects[f"{group}/{resource}"]
         old = objects.get(name)

@@ -14,6 +14,7 @@ TOLD_BY_OTHERS = {
     "apiserver/auth/oidc.py": "exp of a token",
     "apiserver/auth/x509.py": "validity of a certificate",
     "apiserver/registry/components.py": "renewTime of a lease that another process holds",
+    "cli/backup.py": "when a change was made, as a backup has it",
     "kubelet/certificate_manager.py": "validity of a certificate",
     "kubelet/metrics.py": "validity of a certificate",
     "apiserver/registry/certificates.py": "when a certificate's life begins, as its signer says",
