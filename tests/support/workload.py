@@ -20,7 +20,7 @@ from navarch.store.interface import KV, Event, UnavailableError, Write
 from navarch.store.sqlite import SqliteStore
 
 FULL = bool(os.environ.get("NAVARCH_DURABILITY"))
-"""Whether `script/suite durability` runs the tests, with their full counts."""
+"""Whether `script/suite durability` or `kills` runs the tests, with their full counts."""
 AT_ONCE = 4
 
 
