@@ -50,6 +50,26 @@ kind: PersistentVolumeClaim
 metadata: {name: data}
 spec: {storageClassName: CLASS, accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Mi}}}
 """
+ROBOT = """
+{apiVersion: v1, kind: ServiceAccount, metadata: {name: robot}}
+---
+apiVersion: v1
+kind: Secret
+metadata: {name: robot, annotations: {kubernetes.io/service-account.name: robot}}
+type: kubernetes.io/service-account-token
+"""
+GATE = """
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingWebhookConfiguration
+metadata: {name: NAMESPACE}
+webhooks:
+- name: dead.example.com
+  admissionReviewVersions: [v1]
+  sideEffects: None
+  clientConfig: {service: {name: none, namespace: NAMESPACE}}
+  namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: NAMESPACE}}
+  rules: [{apiGroups: [apps], apiVersions: [v1], operations: [CREATE, UPDATE], resources: [deployments]}]
+"""
 
 
 @pytest.fixture(scope="module")
@@ -160,6 +180,53 @@ def test_a_claim_that_comes_back_is_bound_again(server: Processes, namespace: st
     assert "brings back no data" in me.navarch("undo pvc data -y")
     me.kubectl(bound)
     me.kubectl("delete pvc/data pv/undo-new")
+
+
+def test_claims_come_back_before_workloads_and_webhooks_after_them(server: Processes, namespace: str) -> None:
+    me, everywhere = Person(server, namespace), Person(server, "")
+    parts = CLAIM.replace("CLASS", "none"), SHOP.split("---")[1], GATE.replace("NAMESPACE", namespace)
+    me.kubectl("create -f -", "---".join(parts))
+    me.kubectl(f"delete pvc/data deploy/web validatingwebhookconfiguration/{namespace}")
+    told = everywhere.navarch("undo --last -y")
+    back = [line.split("/")[0] for line in told.splitlines() if line.endswith("created again")]
+    assert back == ["persistentvolumeclaims", "deployments", "validatingwebhookconfigurations"]
+    assert everywhere.navarch("undo --last -y").count(" deleted\n") == 3
+
+
+def test_a_token_comes_back_and_is_new_if_its_account_is(server: Processes, namespace: str) -> None:
+    me = Person(server, namespace)
+
+    def token() -> str:
+        me.kubectl("wait secret/robot --for=jsonpath={.data.token}")
+        return server.get("secret/robot", "-n", namespace)["data"]["token"]
+
+    me.kubectl("create -f -", ROBOT)
+    first = token()
+    me.kubectl("delete secret/robot")
+    me.navarch("undo --last -y")
+    assert token() == first
+    me.kubectl("delete secret/robot sa/robot")
+    assert "it gets a new token" in me.navarch("undo --last -y")
+    assert token() != first
+
+
+def test_what_was_deleted_and_made_anew_keeps_what_cannot_change(server: Processes, namespace: str) -> None:
+    me = Person(server, namespace)
+    me.kubectl("create service clusterip web --tcp=80")
+    me.kubectl("create job hook --image=one")
+    since = me.newest("", "revision")
+    me.kubectl("delete service/web job/hook")
+    me.kubectl("create service clusterip web --tcp=81")
+    me.kubectl("create job hook --image=one")
+    me.navarch(f"undo --since {since} -y")
+    assert server.get("service/web", "-n", namespace)["spec"]["ports"][0]["port"] == 80
+
+    since = me.newest("", "revision")
+    me.kubectl("delete job/hook")
+    me.kubectl("create job hook --image=two")
+    assert "another Job has taken its place" in me.navarch(f"undo --since {since} -y", 1)
+    me.kubectl("delete job/hook")
+    assert "created again" in me.navarch(f"undo --since {since} -y")
 
 
 def test_what_comes_back_can_be_applied_as_before(server: Processes, namespace: str) -> None:

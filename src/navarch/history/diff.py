@@ -11,6 +11,8 @@ from navarch.machinery.types import Obj
 
 BOOKKEEPING = frozenset(("uid", "resourceVersion", "generation", "creationTimestamp", "managedFields"))
 LAST_APPLIED = "kubectl.kubernetes.io/last-applied-configuration"
+LAST_HANDLED = "/last-handled-configuration"
+"""How the annotation ends in which an operator made with kopf notes the object as it has dealt with it."""
 
 
 def content(obj: Obj, *, status: bool = True) -> Obj:
@@ -38,8 +40,9 @@ def _lines(obj: Obj | None, other: Obj | None, side: str, status: bool) -> list[
     if obj is None:
         return []
     shown = trees.copy(content(obj, status=status))
-    annotations: Obj = shown["metadata"].pop("annotations", None) or {}
-    annotations.pop(LAST_APPLIED, None)  # it repeats the object, with a Secret's values
+    found: Obj = shown["metadata"].pop("annotations", None) or {}
+    # These repeat the object, with a Secret's values.
+    annotations = {name: text for name, text in found.items() if not name.endswith((LAST_APPLIED, LAST_HANDLED))}
     if annotations:
         shown["metadata"]["annotations"] = annotations
     if (obj["apiVersion"], obj["kind"]) == ("v1", "Secret"):

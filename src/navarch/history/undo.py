@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
-from navarch.history.diff import LAST_APPLIED
+from navarch.history.diff import LAST_APPLIED, LAST_HANDLED
 from navarch.machinery import trees
 from navarch.machinery.apply.elements import ElementError, item_element, shown
 from navarch.machinery.schema import Schema
@@ -14,6 +14,7 @@ from navarch.machinery.types import Obj
 
 ABSENT: Any = object()
 JOB_UID_LABELS = ("controller-uid", "batch.kubernetes.io/controller-uid")
+ADDRESSES = ("clusterIP", "clusterIPs")
 MANAGED_LABELS = ("ipaddress.kubernetes.io/managed-by", "endpoints.kubernetes.io/managed-by")
 IN_EVERY_NAMESPACE = (("ServiceAccount", "default"), ("ConfigMap", "kube-root-ca.crt"))
 
@@ -80,7 +81,9 @@ def undo(
         else:
             wanted = merge.revert(before, after, wanted, schema, "")
     if current is None and wanted is not None:
-        wanted = _without_old_uid(wanted)
+        wanted = _unhandled(_without_old_uid(wanted))
+    elif current is not None and wanted is not None and any(edit.deletes for edit in edits):
+        wanted = _in_place_of(wanted, current, merge)
     return Outcome(wanted, list(dict.fromkeys(merge.conflicts)))
 
 
@@ -98,6 +101,25 @@ def _without_old_uid(obj: Obj) -> Obj:
         for label in JOB_UID_LABELS:
             trees.get(part, "metadata", "labels", default={}).pop(label, None)
     return job
+
+
+def _unhandled(obj: Obj) -> Obj:
+    """Lets an operator take an object for new, so that it makes again what it had made for it."""
+    annotations: Obj = obj["metadata"].get("annotations", {})
+    kept = {name: text for name, text in annotations.items() if not name.endswith(LAST_HANDLED)}
+    return obj if kept == annotations else obj | {"metadata": obj["metadata"] | {"annotations": kept}}
+
+
+def _in_place_of(old: Obj, new: Obj, merge: _Merge) -> Obj:
+    """Returns what an object becomes that has replaced a deleted one. What it was given at its creation cannot change."""
+    kind = (old["apiVersion"], old["kind"])
+    if kind == ("batch/v1", "Job") and old["spec"].get("selector") != new["spec"].get("selector"):
+        if _without_old_uid(old)["spec"] != _without_old_uid(new)["spec"]:
+            merge.conflict("another Job has taken its place; delete that first, if the old one is to run again")
+        return new
+    if kind == ("v1", "Service") and all(each["spec"].get("clusterIP", "None") != "None" for each in (old, new)):
+        return old | {"spec": old["spec"] | {name: new["spec"][name] for name in ADDRESSES if name in new["spec"]}}
+    return old
 
 
 @dataclass(slots=True)

@@ -10,6 +10,7 @@ from navarch.history.undo import Edit, undo
 from navarch.machinery.types import Obj
 
 POD = schema("io.k8s.api.core.v1.Pod")
+KOPF = "kopf.zalando.org/last-handled-configuration"
 
 
 def pod(containers: str | None, **labels: str) -> Obj | None:
@@ -54,9 +55,15 @@ def test_force_wins_conflicts_and_keeps_the_rest() -> None:
     assert undo([Edit(pod("a1"), pod("a2"))], pod("a3 b1"), POD, force=True).wanted == pod("a1 b1")
 
 
+def test_an_operator_takes_what_comes_back_for_new() -> None:
+    raft: Obj = {"apiVersion": "example.com/v1", "kind": "Raft", "metadata": {"name": "a", "annotations": {"x": "1"}}}
+    handled = raft | {"metadata": {"name": "a", "annotations": {"x": "1", KOPF: "{}"}}}
+    assert undo([Edit(handled, None)], None, None) == (raft, [])
+
+
 def test_a_diff_shows_no_value_of_a_secret() -> None:
     def secret(word: str) -> Obj:
-        metadata = {"name": "s", "annotations": {LAST_APPLIED: word}}
+        metadata = {"name": "s", "annotations": {LAST_APPLIED: word, KOPF: word}}
         return {"apiVersion": "v1", "kind": "Secret", "metadata": metadata, "data": {"a": word, "b": "hush"}}
 
     shown = unified(secret("hush1"), secret("hush2"))

@@ -6,7 +6,9 @@ import asyncio
 from collections.abc import Sequence
 from contextlib import suppress
 
+from navarch.api.core.secret import TOKEN
 from navarch.api.kind import Kind
+from navarch.api.well_known import ACCOUNT_NAME, ACCOUNT_UID
 from navarch.apiserver.admission.certificates import CONFIG_MAPS, REQUESTS
 from navarch.apiserver.history.past import NAMESPACES, Past, Target
 from navarch.apiserver.history.volumes import reserved_volume, unbound_claim
@@ -19,21 +21,40 @@ from navarch.machinery.deny_list import DENY_LIST
 from navarch.machinery.types import GroupResource, Obj
 
 DEFINITIONS = GroupResource("apiextensions.k8s.io", "customresourcedefinitions")
+SECRETS = GroupResource("", "secrets")
+ACCOUNTS = GroupResource("", "serviceaccounts")
 CLAIMS = GroupResource("", "persistentvolumeclaims")
 VOLUMES = GroupResource("", "persistentvolumes")
 CONTAINERS = (NAMESPACES, DEFINITIONS)
 """Their objects hold others, which are deleted with them."""
 REVOCATIONS = Target(CONFIG_MAPS, *DENY_LIST).keys
 NEEDED_FIRST = (
+    *(container.resource for container in CONTAINERS),
+    "priorityclasses",
+    "runtimeclasses",
+    "storageclasses",
+    "limitranges",
+    "networkpolicies",
     "serviceaccounts",
     "secrets",
     "configmaps",
-    "priorityclasses",
-    "runtimeclasses",
     "persistentvolumes",
-    "roles",
+    "persistentvolumeclaims",
     "clusterroles",
+    "roles",
+    "clusterrolebindings",
+    "rolebindings",
+    "services",
 )
+"""In this order they are written before all others: a StatefulSet, for one, makes a new claim where it finds none."""
+GATES = (
+    "resourcequotas",
+    "mutatingwebhookconfigurations",
+    "validatingwebhookconfigurations",
+    "mutatingadmissionpolicybindings",
+    "validatingadmissionpolicybindings",
+)
+"""They can refuse other writes, as a webhook does whose server is not back yet."""
 
 
 class Planner:
@@ -92,12 +113,18 @@ class Planner:
         identity = {name: stored["metadata"][name] for name in ("uid", "resourceVersion")} if stored else {}
         step: Obj = {"before": current, "after": wanted, "conflicts": conflicts, "preconditions": identity}
         if wanted and not stored:
-            step |= await self._unbound(Target.of(key).resource, wanted)
+            step |= await self._detached(Target.of(key).resource, wanted)
             step["managedFields"] = _managers(await self._past.object(key, changes[-1].revision - 1))
         return step
 
-    async def _unbound(self, resource: GroupResource, obj: Obj) -> Obj:
-        """Returns what differs in the step of a claim or a volume that comes back."""
+    async def _detached(self, resource: GroupResource, obj: Obj) -> Obj:
+        """Returns what differs in the step of a claim, a volume or a token that comes back: each was bound to a uid."""
+        annotations: Obj = obj["metadata"].get("annotations", {})
+        if resource == SECRETS and obj.get("type") == TOKEN and ACCOUNT_UID in annotations:
+            key = Target(ACCOUNTS, obj["metadata"]["namespace"], annotations[ACCOUNT_NAME]).keys
+            account = await self._past.object(key, self._past.span.last)
+            if trees.get(account, "metadata", "uid") != annotations[ACCOUNT_UID]:
+                return {"after": _without_token(obj), "warning": "its service account was deleted; it gets a new token"}
         if resource == VOLUMES:
             return {"after": reserved_volume(obj)}
         if resource == CLAIMS and (name := obj["spec"].get("volumeName")):
@@ -154,6 +181,14 @@ def _refusal(why: str) -> Obj:
     return {"before": None, "after": None, "conflicts": [why]}
 
 
+def _without_token(secret: Obj) -> Obj:
+    """Returns a service account's Secret for the controller to fill. It would delete one that names an account's old uid."""
+    secret = trees.copy(secret)
+    del secret["metadata"]["annotations"][ACCOUNT_UID]
+    secret.get("data", {}).pop("token", None)
+    return secret
+
+
 def _managers(obj: Obj | None) -> list[Obj]:
     """Returns who had an object's fields, if it was applied on the server's side: the next apply would conflict with undo."""
     entries: list[Obj] = trees.get(obj, "metadata", "managedFields", default=[])
@@ -169,7 +204,12 @@ def _inside(container: Target) -> tuple[str, str]:
     return resource_prefix(GroupResource(group, plural)), ""
 
 
-def _rank(step: Obj) -> tuple[bool, int]:
-    """Sorts what others need before them, and deletions last and the other way round."""
-    rank = 0 if (step["group"], step["resource"]) in CONTAINERS else 1 if step["resource"] in NEEDED_FIRST else 2
-    return (True, -rank) if step["after"] is None else (False, rank)
+def _rank(step: Obj) -> tuple[int, int]:
+    """Sorts what others need before them, and deletions after that and the other way round.
+
+    A gate comes back last of all, and is changed or removed first."""
+    resource = step["resource"]
+    if resource in GATES:
+        return (3 if step["before"] is None else 0), 0
+    rank = NEEDED_FIRST.index(resource) if resource in NEEDED_FIRST else len(NEEDED_FIRST)
+    return (2, -rank) if step["after"] is None else (1, rank)
