@@ -85,7 +85,8 @@ def test_a_rehearsal_names_what_the_next_release_breaks_and_nothing_else(config:
     cluster.request("POST", "/api/v1/namespaces/default/services", service)
     cluster.request("GET", f"/apis/{ALPHA}/workloads")
     cluster.request("GET", "/api/v1/componentstatuses/etcd-0")
-    release = {"name": "chart", "manifest": f"{json.dumps(group)}\n---\n{json.dumps(deployment())}"}
+    mistyped = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "c"}, "dta": {}}
+    release = {"name": "chart", "manifest": "\n---\n".join(map(json.dumps, (group, deployment(), mistyped)))}
     for name, content in (("chart", gzip.compress(json.dumps(release).encode())), ("damaged", b"?")):
         secret = {"metadata": {"name": name, "labels": {"status": "deployed"}}, "type": "helm.sh/release.v1"}
         cluster.request("POST", SECRETS, {**secret, "stringData": {"release": base64.b64encode(content).decode()}})
@@ -95,6 +96,7 @@ def test_a_rehearsal_names_what_the_next_release_breaks_and_nothing_else(config:
         ("client", "trainer", True),
         ("client", "whoever asks for podgroups", True),
         ("client", "whoever asks for workloads", True),
+        ("manifest", "ConfigMap c of Helm release default/chart", False),
         ("manifest", "PodGroup g of Helm release default/chart", True),
         ("manifest", "secrets/default/damaged", False),
         ("object", "scheduling.k8s.io/podgroups/default/g", True),

@@ -99,13 +99,15 @@ class Rehearsal:
         served = self._served.get((obj["apiVersion"], obj["kind"]))
         if served is None or served[0].is_custom:
             return
-        problems: list[str] = []
+        unknown, problems = list[str](), list[str]()
         try:
-            decoded = codec.decode_object(*served, trees.copy(obj), codec.WARN, problems)
+            decoded = codec.decode_object(*served, trees.copy(obj), codec.WARN, unknown)
             if what == "object":  # a manifest is whole only after admission
                 problems += _refusals(served[0], decoded)
         except StatusError as error:
             problems.append(error.message)
+        # Many a chart has a field that no release ever knew. One that was known is in the object too.
+        yield from (Finding(what, name, field, breaks=what == "object") for field in unknown)
         yield from (Finding(what, name, problem) for problem in problems)
 
 
