@@ -42,6 +42,7 @@ REFRESH_SECONDS = 3600.0
 
 def server_config(config: ClusterConfig, paths: pki.Paths, number: int = 1) -> ApiServerConfig:
     """Raises BadFile."""
+    elder = config.plane_folder(1) if number > 1 else None
     server = ApiServerConfig(
         flags={
             "advertise-address": config.api_address,
@@ -60,7 +61,7 @@ def server_config(config: ClusterConfig, paths: pki.Paths, number: int = 1) -> A
         client_ca_pem=paths.ca_cert.read_bytes(),
         authority_files=(paths.ca_cert, paths.front_proxy_ca.cert),
         kubelets=KubeletAccess(certificate=paths.kubelet_client.cert, key=paths.kubelet_client.key, ca=paths.ca_cert),
-        history=history.in_folder(config.plane_folder(number), config.history_seconds, config.history_megabytes),
+        history=history.in_folder(config.plane_folder(number), config.history_seconds, config.history_megabytes, elder),
         token_key_pem=paths.sa_key.read_bytes(),
     )
     files = AccessFiles.at(config.layout.state, config.plane_folder(number) / "logs")

@@ -19,8 +19,10 @@ class HistoryConfig(NamedTuple):
     file: Path
     seconds: float = DEFAULT_SECONDS
     megabytes: int = DEFAULT_MEGABYTES
+    elder: Path | None = None
+    """The file of another server of the same store, which a new log starts from."""
 
 
-def in_folder(folder: Path, seconds: float, megabytes: int) -> HistoryConfig | None:
+def in_folder(folder: Path, seconds: float, megabytes: int, elder: Path | None = None) -> HistoryConfig | None:
     """Returns the configuration of a data folder's log; None where the budget allows none."""
-    return HistoryConfig(folder / FILE, seconds, megabytes) if seconds and megabytes else None
+    return HistoryConfig(folder / FILE, seconds, megabytes, elder and elder / FILE) if seconds and megabytes else None

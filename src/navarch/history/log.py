@@ -169,6 +169,12 @@ class Log:
             self._db.executemany("INSERT INTO changes VALUES (?,?,?,?,?,?,?,?,?,?)", rows)
             self._db.execute("INSERT INTO span VALUES (?, ?, ?)", span)
 
+    def start_from(self, file: Path) -> None:
+        """Fills this log from another, which may be in use, unless it has begun already."""
+        if not self.span().last and file.exists():
+            with closing(Log(file)) as elder:
+                self.load(span := elder.span(), elder.rows(span._replace(first=0)))
+
     def append(self, events: Sequence[Event], covered: Span, now: float, budget: HistoryConfig) -> None:
         """Adds the events of a span, and forgets what exceeds the budget. A span that does not join the log's leaves a gap."""
         purges: list[tuple[str, int]] = []

@@ -42,6 +42,9 @@ class Recorder:
     async def start(self) -> None:
         """Goes on where the log ends, if the store still has what came after."""
         last = 0
+        if elder := self._config.elder:
+            with suppress(errors.StatusError):  # then it begins now
+                await self.run(lambda log: log.start_from(elder))
         with suppress(errors.StatusError):  # the first flush says so
             logged = (await self.run(Log.span)).last
             if logged > await self.store.fresh():

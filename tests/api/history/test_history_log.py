@@ -25,9 +25,9 @@ from navarch.store.shared import SharedStore
 from navarch.testing.inprocess import api_server
 
 
-def serving(store: Store, file: Path) -> AbstractAsyncContextManager[ApiServer]:
+def serving(store: Store, file: Path, elder: Path | None = None) -> AbstractAsyncContextManager[ApiServer]:
     rules = configuration.ensure(file.with_name("encryption.yaml"))
-    return api_server(store=store, config=ApiServerConfig(history=HistoryConfig(file), encryption=rules))
+    return api_server(store=store, config=ApiServerConfig(history=HistoryConfig(file, elder=elder), encryption=rules))
 
 
 async def write(server: ApiServer, value: str) -> str:
@@ -42,6 +42,18 @@ async def ask(server: ApiServer, what: str, method: str = "GET", **query: str) -
 
 def on_disk(folder: Path) -> bytes:
     return b"".join(file.read_bytes() for file in folder.glob("*.db*"))
+
+
+async def test_a_server_that_is_added_knows_what_the_first_knows(tmp_path: Path) -> None:
+    store, file = MemoryStore(), tmp_path / "history.db"
+    async with serving(store, file) as server:
+        first = await write(server, "1")
+        await write(server, "2")
+    for count in (3, 4):  # its second start copies nothing
+        async with serving(store, tmp_path / "second.db", elder=file) as server:
+            await write(server, str(count))
+            assert (await ask(server, "object", at=first))["object"]["data"] == {"x": "1"}
+            assert len((await ask(server, "changes", system="true"))["items"]) == count
 
 
 @pytest.mark.parametrize("compacted", [False, True])
