@@ -20,6 +20,7 @@ from navarch.client.interface import Client
 from navarch.client.resources import NODES, PODS
 from navarch.cluster import drain
 from navarch.cluster.adminapi import AdminApi
+from navarch.cluster.errors import ClusterError
 from navarch.cluster.progress import Progress
 from navarch.cluster.upgrade import plan
 from navarch.cluster.upgrade.nodes import Draining, drained, is_held
@@ -109,3 +110,15 @@ def test_nodes_are_emptied_one_at_a_time_within_the_budget(api: SimulatedApi) ->
     assert counting.cancel()
     assert (left(), cordoned()) == ([], {"hollow-3"})
     assert (min(counts[counts.index(REPLICAS) :]), counts[-1]) == (NEEDED, REPLICAS)
+
+
+def test_a_pod_that_nobody_would_replace_leaves_its_node_untouched(api: SimulatedApi) -> None:
+    spec = {"nodeName": "hollow-1", "containers": [{"name": "c", "image": "c"}]}
+    api.request("POST", "/api/v1/namespaces/default/pods", {"metadata": {"name": "bare"}, "spec": spec})
+    api.sleep(5)
+    with (
+        pytest.raises(ClusterError, match=r"default/bare.*--no-drain"),
+        drained(api, "hollow-1", Draining(), Progress()),
+    ):
+        pass
+    assert not is_held(api.get("/api/v1/nodes/hollow-1"))

@@ -36,9 +36,11 @@ def plan_(name: str, state_root: Path, run_root: Path, release: str | None) -> N
         machine = Machine(nodes_here(name, state_root, run_root)[0].layout, Progress())
         release = release or procedure.release_of(machine)
         observed = procedure.judged(machine, release)
-        lines = [f"{number}. {step}" for number, step in enumerate(plan.steps(observed, release), 1)]
+        steps = plan.steps(observed, release)
+        lines = [f"{number}. {step}" for number, step in enumerate(steps, 1)]
         click.echo("\n".join([*lines, procedure.left_to_others(observed, release)]).strip() or "Nothing to upgrade.")
         _rehearse(machine, release, force=False)
+        machine.foresee(steps)
 
 
 @command.command("apply", short_help="Upgrade control planes, then nodes, one at a time.")

@@ -27,11 +27,17 @@ def to_evict(pods: Iterable[Obj]) -> list[Obj]:
     return [pod for pod in movable if (objects.controller_of(pod) or {}).get("kind") != "DaemonSet"]
 
 
+def refusal(api: AdminApi, nodes: Iterable[str]) -> str:
+    """Returns why these nodes are not drained without force; empty where they are. Raises OSError."""
+    pods = (pod for node in nodes for pod in _pods_on(api, node))
+    bare = [pod for pod in pods if not objects.controller_of(pod) and not objects.is_terminal(pod)]
+    return f"no controller would replace these pods: {_names(bare)}; --force evicts them nevertheless" if bare else ""
+
+
 def drain(api: AdminApi, name: str, force: bool, seconds: float, progress: Progress) -> None:
     """Closes the node to new pods, and evicts its own as fast as their disruption budgets allow. Raises ClusterError and OSError."""
-    bare = [pod for pod in _pods_on(api, name) if not objects.controller_of(pod) and not objects.is_terminal(pod)]
-    if bare and not force:
-        raise ClusterError(f"no controller would replace these pods: {_names(bare)}; --force evicts them nevertheless")
+    if not force and (why := refusal(api, [name])):
+        raise ClusterError(why)
     with progress.step(f"node {name} drained") as step:
         api.request("PATCH", f"/api/v1/nodes/{name}", {"spec": {"unschedulable": True}})
         deadline = time.monotonic() + seconds

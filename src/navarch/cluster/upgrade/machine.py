@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from contextlib import suppress
 from dataclasses import replace
 
@@ -13,7 +13,7 @@ from navarch.cluster.adminapi import AdminApi, hindrance_of
 from navarch.cluster.errors import ClusterError
 from navarch.cluster.progress import Progress
 from navarch.cluster.upgrade import stamp
-from navarch.cluster.upgrade.nodes import Draining, drained, is_held
+from navarch.cluster.upgrade.nodes import Draining, drained, is_held, refuse_to_lose_pods
 from navarch.cluster.upgrade.plan import Action, Observed, Part, Step
 from navarch.machinery.trees import get
 from navarch.machinery.types import Obj
@@ -62,6 +62,13 @@ class Machine:
             processes.BALANCER in parts and self._is_old(layout, processes.BALANCER),
             data_format.check(layout.state),
         )
+
+    def foresee(self, steps: Iterable[Step]) -> None:
+        """Raises ClusterError where a drain among the steps would be refused, so that no upgrade stops half-way for that."""
+        names = [step.name for step in steps if step.action in (Action.NODE, Action.JOINED_NODE)]
+        if self.config and names:
+            with suppress(OSError):  # an upgrade may be what brings the API back
+                refuse_to_lose_pods(self.api, names, self._draining)
 
     def take(self, step: Step) -> None:
         """Returns when what the step has touched is well again. Raises ClusterError and OSError."""

@@ -54,6 +54,7 @@ def apply(machine: Machine, release: str) -> None:
     observed, journal = judged(machine, release), _read(machine)
     if release != release_of(machine) and not all(plane.release for plane in observed.planes):
         raise ClusterError("a control plane is not ready, so the release stays; try: navarch status")
+    machine.foresee(plan.steps(observed, release))
     origin = Origin(release_of(machine), observed.data_format)
     if origin != Origin(release, data_format.CURRENT) and origin not in journal.origins[-1:]:
         _write(machine, replace(journal, origins=(*journal.origins, origin)))
