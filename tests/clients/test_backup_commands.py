@@ -19,6 +19,7 @@ from navarch.cli.main import cli
 from navarch.cluster import data_format, rotation
 from navarch.cluster.backup import moments
 from navarch.cluster.backup.repository import Manifest, Repository
+from navarch.cluster.backup.revocations import later_lists
 from navarch.cluster.backup.sealing import Key
 from navarch.cluster.backup.storage import Folder
 from navarch.cluster.errors import ClusterError
@@ -251,3 +252,6 @@ def test_revocations_outlast_a_restore_and_lock_no_administrator_out(backups: Ba
     assert "store.db: 2." in backups.run(*restore)
     copy.api_server()
     assert copy.get(*deny_list)["data"].keys() == {"serial.1", admin}
+    backups.run("create", "--data-dir", copy.directory)
+    left_behind, repository = next(copy.directory.glob("replaced-*/store.db")), backups.repository()
+    assert str(left_behind) not in later_lists(repository, repository.readable()[0], left_behind)

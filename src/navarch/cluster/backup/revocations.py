@@ -23,16 +23,20 @@ KEY = "/registry/core/configmaps/{}/{}".format(*deny_list.DENY_LIST)
 
 
 def later_lists(repository: Repository, backup: Manifest, replaced: Path) -> dict[str, bytes | None]:
-    """Returns the stored deny-lists of the newest backup that can be read and of the replaced store, by where they are from."""
+    """Returns the stored deny-lists of the newest backup that can be read and of the replaced store, by where they are from.
+
+    A store that is older than that backup, as the one that a move to etcd has left behind, does not count."""
+    newest = 0
     found: dict[str, bytes | None] = {}
     for each in reversed(repository.readable()):
         with suppress(UnreadableError):
             records = chain.from_iterable(repository.records(each.objects))
             found[f"backup {each.id}"] = next((value for key, value in records if key == KEY), None)
+            newest = each.revision
             break
     if replaced.exists():
         with suppress(UnavailableError):  # damage may be the reason for the restore
-            pages = sqlitefile.snapshot(replaced, engines.PAGE)
+            pages = (page for page in sqlitefile.snapshot(replaced, engines.PAGE) if page.revision >= newest)
             values = {kv.key: kv.value for page in pages for kv in page.kvs if kv.key in (KEY, KUBE_SYSTEM)}
             if backup.cluster.encode() in values.get(KUBE_SYSTEM, b""):
                 found[str(replaced)] = values.get(KEY)
