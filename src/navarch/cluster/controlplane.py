@@ -230,6 +230,7 @@ class ControlPlane:
             signing=signing,
             more=more,
             features=server.core.features,
+            isolated=server.core.config.isolated,
         )
         server.core.progress.components.add("controller-manager")
         running = self.controllers

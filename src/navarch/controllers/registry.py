@@ -94,10 +94,11 @@ def all_controllers(
     sign: Sign | None = None,
     signing: Pair | None = None,
     features: Features = NONE,
+    isolated: bool = False,
 ) -> list[Entry]:
     """`root_ca`: the cluster CA's certificate (PEM) that every namespace gets a copy of; "" publishes none. `sign` makes
     the tokens that live in secrets; None: nobody fills them. `signing`: what certificates are signed with; None: nobody
-    signs any."""
+    signs any. `isolated`: they run on a copy of a cluster, and touch nothing but its objects."""
     entries = [
         Entry(ReplicaSetController(), "replicaset-controller"),
         Entry(ReplicaSetController(REPLICATION_CONTROLLER), "replication-controller"),
@@ -126,7 +127,7 @@ def all_controllers(
         Entry(PodGcController(world), "pod-garbage-collector", 5),
         Entry(ClusterRoleAggregationController(), "clusterrole-aggregation-controller", 1),
         Entry(ServiceCidrController(), "service-cidrs-controller", 1),
-        Entry(BinderController(), "persistent-volume-binder", 1),
+        Entry(BinderController(isolated), "persistent-volume-binder", 1),
         Entry(EphemeralVolumeController(), "ephemeral-volume-controller"),
         Entry(AttachDetachController(world), "attachdetach-controller"),
         Entry(ExpandController(), "expand-controller", 1),
@@ -243,6 +244,7 @@ async def run(
     sign: Sign | None = None,
     signing: Pair | None = None,
     features: Features = NONE,
+    isolated: bool = False,
     more: Sequence[Entry] = (),
 ) -> Running:
     """Starts every controller, and `more`; returns when all caches are filled."""
@@ -256,7 +258,7 @@ async def run(
             world,
             concurrency=entry.concurrency,
         )
-        for entry in (*all_controllers(config, world, root_ca, sign, signing, features), *more)
+        for entry in (*all_controllers(config, world, root_ca, sign, signing, features, isolated), *more)
     ]
     quotas = QuotaController(collector)
     loops.append(ControllerLoop(quotas, client_for(account_user("resourcequota-controller")), informers, world))

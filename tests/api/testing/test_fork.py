@@ -1,7 +1,9 @@
 """`Cluster.fork()`."""
 
 import base64
+import tempfile
 from collections.abc import Iterator
+from pathlib import Path
 
 import pytest
 from tests.support import custom
@@ -83,3 +85,17 @@ def test_no_credential_holds_in_both(first: Cluster) -> None:
             with pytest.raises((StatusError, ConnectionError)):
                 other.ask(stranger.raw("GET", "/api/v1/secrets"))
             other.ask(stranger.close())
+
+
+def test_a_volume_that_is_deleted_in_a_fork_keeps_its_folder(first: Cluster) -> None:
+    with tempfile.TemporaryDirectory(dir="/tmp") as folder, first.fork() as fork:
+        spec = {
+            "accessModes": ["ReadWriteOnce"],
+            "capacity": {"storage": "1Gi"},
+            "claimRef": {"namespace": "default", "name": "gone", "uid": "1"},
+            "hostPath": {"path": folder},
+            "persistentVolumeReclaimPolicy": "Delete",
+        }
+        fork.client.create({"apiVersion": "v1", "kind": "PersistentVolume", "metadata": {"name": "v"}, "spec": spec})
+        fork.client.wait(lambda: not fork.client.list("persistentvolumes"))
+        assert Path(folder).exists()

@@ -57,7 +57,9 @@ def _named_volume(claim: Obj) -> Iterable[str]:
 class BinderController:
     name = "persistentvolume-controller"
 
-    def __init__(self) -> None:
+    def __init__(self, isolated: bool = False) -> None:
+        """`isolated`: this is a copy of a cluster, whose folders are the original's."""
+        self._isolated = isolated
         self.watches = (
             Watch(PERSISTENT_VOLUME_CLAIMS, _claim_changed, {"unbound": _unbound_class, "volume": _named_volume}),
             Watch(PERSISTENT_VOLUMES, _volume_changed, {"for": _for_claim, "class": _of_class}),
@@ -96,7 +98,7 @@ class BinderController:
         return Plan() if isinstance(observed, claims.ObservedClaim) else reclaim.failed(observed, plan, error)
 
     async def remove_folder(self, path: str) -> None:
-        if Path(path).exists():
+        if not self._isolated and Path(path).exists():
             await asyncio.to_thread(shutil.rmtree, path)
 
 
