@@ -13,6 +13,7 @@ from tests.support.custom import GROUP, definition, version, widget
 from navarch.apiserver.config import ApiServerConfig
 from navarch.apiserver.customresources.handler import CRDS
 from navarch.apiserver.customresources.status import ESTABLISHED, is_true
+from navarch.apiserver.registry.list_watch import encode_continue
 from navarch.apiserver.request import User
 from navarch.apiserver.server import ApiServer
 from navarch.apiserver.storage.watchcache import stored_form
@@ -80,9 +81,19 @@ async def test_what_one_has_acknowledged_the_other_judges_by(a: ApiServer, b: Ap
 async def test_no_patch_is_lost(a: ApiServer, b: ApiServer) -> None:
     await a.system.create(CONFIG_MAPS, {"metadata": {"name": "c"}}, "default")
     await asyncio.gather(
-        *(each.system.patch(CONFIG_MAPS, "c", {"data": {f"k{n}": ""}}, "default") for n, each in enumerate([a, b] * 10))
+        *(each.system.patch(CONFIG_MAPS, "c", {"data": {f"k{n}": ""}}, "default") for n, each in enumerate([a, b] * 55))
     )
-    assert len((await b.system.get(CONFIG_MAPS, "c", "default"))["data"]) == 20
+    assert len((await b.system.get(CONFIG_MAPS, "c", "default"))["data"]) == 110
+
+
+@with_twins
+async def test_those_who_apply_a_new_object_at_once_all_succeed(a: ApiServer, b: ApiServer) -> None:
+    async def apply(server: ApiServer, field: str) -> None:
+        obj = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "c"}, "data": {field: ""}}
+        await server.system.patch(CONFIG_MAPS, "c", obj, "default", type="apply", field_manager=field)
+
+    await asyncio.gather(*(apply(each, f"k{n}") for n, each in enumerate([a, b] * 2)))
+    assert len((await b.system.get(CONFIG_MAPS, "c", "default"))["data"]) == 4
 
 
 @with_twins
@@ -127,6 +138,18 @@ async def test_a_kind_that_one_has_established_the_other_serves(a: ApiServer, b:
         b.system.raw("GET", f"/apis/{GROUP}/v1"),
         b.system.raw("POST", f"/apis/{GROUP}/v1/namespaces/default/widgets", body=widget("w")),
     )
+
+
+@with_twins
+async def test_of_definitions_that_come_at_once_one_gets_the_kind(a: ApiServer, b: ApiServer) -> None:
+    def rival(plural: str) -> Obj:
+        crd = definition(version())
+        names = {"kind": "Same", "plural": plural, "singular": f"{plural}x"}
+        return {**crd, "metadata": {"name": f"{plural}.{GROUP}"}, "spec": {**crd["spec"], "names": names}}
+
+    await asyncio.gather(*(each.system.create(CRDS, rival(f"p{n}")) for n, each in enumerate([a, b] * 2)))
+    await asyncio.sleep(10)
+    assert sum(is_true(crd, ESTABLISHED) for crd in (await a.system.list(CRDS)).items) == 1
 
 
 @with_twins
@@ -195,6 +218,8 @@ async def test_a_list_that_one_began_the_other_continues(a: ApiServer, b: ApiSer
     await a.system.create(NAMESPACES, {"metadata": {"name": "later"}})
     rest = await b.system.list(NAMESPACES, limit=100, continue_token=first.continue_token)
     assert [*first.items, *rest.items] == before
+    with pytest.raises(StatusError, match="Too large resource version"):
+        await b.system.list(NAMESPACES, limit=1, continue_token=encode_continue("default", "", 10**9))
 
 
 @with_twins

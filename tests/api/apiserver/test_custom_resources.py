@@ -56,6 +56,14 @@ async def test_names_that_another_has_are_refused_until_they_are_free() -> None:
         await r.good("GET", f"/apis/{GROUP}/v1/gadgets")
 
 
+async def test_patches_do_not_make_an_object_larger_than_the_store_takes() -> None:
+    async with rig() as r:
+        await r.define(definition(version(spec={"type": "object", "additionalProperties": {"type": "string"}})))
+        await r.good("POST", WIDGETS, widget("a", {"first": "x" * 1_200_000}))
+        status, answer = await r.ask("PATCH", f"{WIDGETS}/a", {"spec": {"second": "x" * 1_200_000}})
+        assert (status, answer.get("message")) == (500, "etcdserver: request is too large")
+
+
 async def test_deleting_a_definition_deletes_its_objects_first() -> None:
     async with rig() as r:
         await r.define(definition())

@@ -10,8 +10,8 @@ from navarch.api.apiextensions.customresourcedefinition import CLEANUP
 from navarch.api.apiextensions.spec import validate_spec
 from navarch.apiserver.call import Call, DeleteOptions
 from navarch.apiserver.customresources import status as statuses
-from navarch.apiserver.registry.delete import check_preconditions
-from navarch.apiserver.registry.generic import UPDATE_ATTEMPTS, Finish, Registry, finish_nothing
+from navarch.apiserver.registry.delete import WRITE_ATTEMPTS, check_preconditions
+from navarch.apiserver.registry.generic import Finish, Registry, finish_nothing
 from navarch.apiserver.storage.watchcache import Entry
 from navarch.machinery import errors, trees
 from navarch.machinery.clock import rfc3339
@@ -35,7 +35,7 @@ class DefinitionRegistry(Registry):
 
     async def delete(self, call: Call, options: DeleteOptions) -> tuple[Entry, bool]:
         key = self.cache.key(call.namespace, call.name)
-        for _ in range(UPDATE_ATTEMPTS):
+        for _ in range(WRITE_ATTEMPTS):
             entry = self.cache.by_key(key)
             if entry is None:
                 raise errors.not_found(self.resource, call.name)

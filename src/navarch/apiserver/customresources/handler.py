@@ -96,8 +96,6 @@ class CustomResources:
     async def start(self) -> None:
         """Serves what was served before."""
         for entry in self._definitions.range():
-            self._learn(entry.name, entry.obj)
-        for entry in self._definitions.range():
             if is_true(entry.obj, ESTABLISHED):
                 await self._serve(entry)
         self._task = asyncio.create_task(self._run())
@@ -134,6 +132,8 @@ class CustomResources:
     def _changed(self, entry: Entry | None, previous: Entry | None) -> None:
         found = entry or previous
         assert found is not None
+        if entry is not None:
+            self._learn(entry.name, entry.obj)
         self._queue.add(found.name)
         if self._task is not None and is_true(found.obj, ESTABLISHED):
             self._unseen.add(found.name)
@@ -165,7 +165,6 @@ class CustomResources:
             self._forget(name)
             return
         crd = entry.obj
-        self._learn(name, crd)
         group = crd["spec"]["group"]
         wanted = next_status(crd, self._others(name), self._core.world.now())
         if wanted["acceptedNames"] == crd["spec"]["names"]:
@@ -197,7 +196,7 @@ class CustomResources:
     # -- names
 
     def _learn(self, name: str, crd: Obj) -> None:
-        """Keeps account of the names that definitions have."""
+        """Keeps account of the names that definitions have. It cannot wait for the loop, which may look at a rival first."""
         group, accepted = crd["spec"]["group"], (crd.get("status") or {}).get("acceptedNames") or {}
         known = self._names.get(name)
         if known == (group, accepted):

@@ -11,7 +11,7 @@ from navarch.apiserver.call import Call
 from navarch.apiserver.conversion import WebhookConversion, converting
 from navarch.apiserver.core import Core
 from navarch.apiserver.customresources.cache import ShowingEncoder, VersionCache
-from navarch.apiserver.registry.generic import Registry, Selection
+from navarch.apiserver.registry.generic import Registry, Selection, check_size
 from navarch.apiserver.registry.subresource import SubresourceHandler
 from navarch.apiserver.storage.watchcache import Entry
 from navarch.apiserver.storage.watchers import Change, Encoder, Watcher
@@ -61,6 +61,7 @@ class CustomRegistry(Registry):
         view = self.view
         stored = await view.stored(obj)
         value = view.encode(stored)
+        check_size(value)
         view.written(key, value, stored)
         try:
             committed = await self.core.store.commit((Write(key, value, expect),), call.commit_note(self.core.world))

@@ -19,7 +19,8 @@ from navarch.machinery.errors import FieldErrors
 from navarch.machinery.types import GroupKind, GroupResource, Obj
 from navarch.store.interface import ConflictError, Write
 
-ATTEMPTS = 50
+WRITE_ATTEMPTS = 1000
+"""Tries at an object that others write meanwhile. Each round has one winner, so this is more than can be under way."""
 ORPHAN = "orphan"
 FOREGROUND = "foregroundDeletion"
 EVICTION = "eviction"
@@ -45,7 +46,7 @@ class Deletable(Protocol):
 async def delete(registry: Deletable, call: Call, options: DeleteOptions) -> tuple[Entry, bool]:
     """Deletes `call.name`, or marks it for deletion. Returns its last state, and whether it is gone."""
     key = registry.cache.key(call.namespace, call.name)
-    for _ in range(ATTEMPTS):
+    for _ in range(WRITE_ATTEMPTS):
         entry = registry.cache.by_key(key)
         if entry is None:
             registry.cache.check(call.namespace, call.name)

@@ -18,7 +18,7 @@ from navarch.apiserver.admission.interface import AdmissionRequest, Body, Operat
 from navarch.apiserver.call import Call, DeleteOptions
 from navarch.apiserver.core import Core
 from navarch.apiserver.offload import judged
-from navarch.apiserver.registry.delete import delete
+from navarch.apiserver.registry.delete import WRITE_ATTEMPTS, delete
 from navarch.apiserver.registry.subresource import SubresourceHandler
 from navarch.apiserver.registry.updates import carry, carry_over, clear_status, keep_all_but_status, unchanged
 from navarch.apiserver.storage.watchcache import Entry, ResourceCache
@@ -31,7 +31,6 @@ from navarch.store.interface import ConflictError, Write
 
 NAME_ATTEMPTS = 8
 """Tries to find a free generated name: enough for a million names of one prefix."""
-UPDATE_ATTEMPTS = 50
 NAMESPACES = GroupResource("", "namespaces")
 MAX_GENERATED_PREFIX = 58
 MAX_STORED = 2 * 1024 * 1024
@@ -45,6 +44,12 @@ Finish = Callable[[bool], None]
 
 def finish_nothing(done: bool) -> None:
     """The end of a hook that began nothing."""
+
+
+def check_size(value: bytes) -> None:
+    """Raises upstream's 500 for what is too large to be stored, on any engine."""
+    if len(value) > MAX_STORED:
+        raise errors.StatusError(500, "", "etcdserver: request is too large")
 
 
 class DeleteInstead(Exception):
@@ -255,14 +260,19 @@ class Registry:
         `create` makes it where there is none (server-side apply does). Returns the entry, and whether it is new."""
         key = self.cache.key(call.namespace, call.name)
         may_create = (create or self.kind.allow_create_on_update) and not call.subresource
-        for _ in range(UPDATE_ATTEMPTS):
+        for _ in range(WRITE_ATTEMPTS):
             existing = self.cache.by_key(key)
             if existing is None:
                 self.cache.check(call.namespace, call.name)
                 if not may_create:
                     raise errors.not_found(self.resource, call.name)
                 obj = await make(None)
-                return await self._create_on_update(call, obj), True
+                try:
+                    return await self._create_on_update(call, obj), True
+                except errors.StatusError as err:
+                    if err.reason == "AlreadyExists" and self.cache.by_key(key) is not None:
+                        continue
+                    raise
             try:
                 return await self._update_or_remove(call, existing, await make(existing)), False
             except ConflictError:
@@ -368,8 +378,7 @@ class Registry:
     async def _commit(self, call: Call, key: str, obj: Obj, expect: int) -> Entry:
         cache = self.cache
         value = cache.encode(obj)
-        if len(value) > MAX_STORED:
-            raise errors.StatusError(500, "", "etcdserver: request is too large")
+        check_size(value)
         cache.hint(key, value, obj)
         known = cache.by_key(key) if expect else None
         further = self.extra_writes(obj, known.obj if known is not None else None)
@@ -399,7 +408,7 @@ class Registry:
         copy that is its own down to the fields of metadata, spec and status; it replaces what is below them. It runs
         again when another write came between."""
         key = self.cache.key(call.namespace, call.name)
-        for _ in range(UPDATE_ATTEMPTS):
+        for _ in range(WRITE_ATTEMPTS):
             existing = self.cache.by_key(key)
             if existing is None:
                 self.cache.check(call.namespace, call.name)
