@@ -14,6 +14,8 @@ from pathlib import Path
 import pytest
 from tests.support.etcd import etcd
 
+from navarch.apiserver.config import ApiServerConfig
+from navarch.client.resources import CONFIG_MAPS
 from navarch.cluster.certificates import Authority
 from navarch.cluster.moving.copying import is_same_etcd
 from navarch.cluster.own_store import open_own
@@ -21,9 +23,10 @@ from navarch.machinery.clock import RealWorld
 from navarch.store import engines
 from navarch.store.etcd import client
 from navarch.store.etcd.address import EtcdAddress
-from navarch.store.interface import ConflictError, Event, UnavailableError, Write
+from navarch.store.etcd.maintenance import NOSPACE
+from navarch.store.interface import ConflictError, Event, FullError, UnavailableError, Write
 from navarch.store.shared import Fence, SharedStore
-from navarch.testing.inprocess import until
+from navarch.testing.inprocess import api_server, until
 
 pytestmark = pytest.mark.slow
 
@@ -153,3 +156,21 @@ async def test_an_etcd_with_the_id_of_another_is_not_the_same(tmp_path: Path) ->
             await store.commit([Write("/a", b"1")])
         assert await is_same_etcd(one.address, one.address)
         assert not await is_same_etcd(one.address, other.address)
+
+
+async def test_a_server_starts_on_a_full_etcd_and_deletes(tmp_path: Path) -> None:
+    ca, world = Authority.new("ours").pem, RealWorld()
+    async with etcd(tmp_path) as one:
+        store = await open_own(one.address, ca, world)
+        async with api_server(store=store, config=ApiServerConfig(advertise_address="192.0.2.1")) as server:
+            await server.system.create(CONFIG_MAPS, {"metadata": {"name": "c"}}, "default")
+            member = (await one.status(0))["header"]["member_id"]
+            await store.backend.client.call("Alarm", {"action": 1, "alarm": NOSPACE, "member_id": member})
+            with pytest.raises(FullError):
+                await store.commit([Write("/a", b"")])
+        await store.close()
+        store = await open_own(one.address, ca, world)
+        async with api_server(store=store, config=ApiServerConfig(advertise_address="192.0.2.2")) as server:
+            await server.system.delete(CONFIG_MAPS, "c", "default")
+            assert not (await server.system.list(CONFIG_MAPS, "default")).items
+        await store.close()

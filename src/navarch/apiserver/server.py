@@ -340,8 +340,8 @@ class ApiServer:
             await self._recorder.start()
         await core.caches.start()
         steps.add("caches")
-        if housekeeping:
-            await system_objects.ensure(core, self.system)
+        if housekeeping and not await system_objects.ensure(core, self.system):
+            self._system_objects.wake()
         steps.add("bootstrap")
         await self._custom.start()
         steps.add("custom")

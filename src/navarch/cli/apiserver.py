@@ -46,7 +46,7 @@ if TYPE_CHECKING:
 @click.option(
     "--advertise-address",
     default="",
-    help="Where pods reach this server (the Service `kubernetes`). [default: the bind address]",
+    help="Where pods reach this server (the Service `kubernetes`), if its port is not 0. [default: the bind address]",
 )
 @click.option(
     "--kubeconfig",

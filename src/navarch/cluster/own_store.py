@@ -43,13 +43,15 @@ async def _claim(store: Store, ca_pem: bytes, isolated: bool) -> None:
         raise ConnectionError(
             "this etcd is a kube-apiserver's; `navarch store copy` carries its objects over to another"
         )
-    if isolated and not await store.get(OWNER):
+    owner = await store.get(OWNER)
+    if isolated and owner is None:
         return
     authorities = x509.load_pem_x509_certificates(ca_pem)
     ours = [x509.SubjectKeyIdentifier.from_public_key(each.public_key()).digest.hex().encode() for each in authorities]
-    with suppress(ConflictError):
-        await store.commit([Write(OWNER, ours[0], 0)])
-    owner = await store.get(OWNER)
+    if owner is None:  # a full etcd refuses even a write that would change nothing
+        with suppress(ConflictError):
+            await store.commit([Write(OWNER, ours[0], 0)])
+        owner = await store.get(OWNER)
     if owner is None or owner.value not in ours:
         raise ConnectionError(
             "this etcd belongs to a cluster with another certificate authority; nothing was changed. "

@@ -20,6 +20,8 @@ from navarch.machinery.errors import StatusError
 
 OWN = "/navarch/"
 """The prefix of keys that are about one store and its servers. They are no objects, and copies leave them out."""
+PURGE = f"{OWN}history/purge"
+"""Writing a key, or a prefix that ends in a slash, to this key has every server's log of changes forget those values."""
 HISTORY_SECONDS = 300.0
 """As long as upstream has etcd keep it: what was listed in pages goes on for five minutes, then with what is current."""
 COMPACT_EVERY_SECONDS = 120.0
@@ -113,6 +115,10 @@ class UnavailableError(StatusError):
         message = f"the store is unavailable, please try again: {why}"
         super().__init__(500, "ServerTimeout", message, {"retryAfterSeconds": 1}, [("Retry-After", "1")])
         self.why = why
+
+
+class FullError(UnavailableError):
+    """The store takes nothing more, but can be read, and keys can be deleted."""
 
 
 class DamagedError(UnavailableError):

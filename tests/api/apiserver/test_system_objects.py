@@ -86,3 +86,9 @@ async def test_priority_classes_of_the_system_stay() -> None:
             'priorityclasses.scheduling.k8s.io "system-node-critical" is forbidden: '
             "this is a system priority class and cannot be deleted"
         )
+
+
+@pytest.mark.parametrize(("address", "port"), [("0.0.0.0", 6443), ("192.0.2.1", 0)])
+async def test_a_server_that_cannot_say_where_it_is_starts_and_is_no_endpoint(address: str, port: int) -> None:
+    async with api_server(config=ApiServerConfig(advertise_address=address, advertise_port=port)) as server:
+        assert not (await server.system.list(ENDPOINTS, "default")).items

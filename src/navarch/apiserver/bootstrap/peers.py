@@ -23,6 +23,12 @@ def _key(core: Core) -> str:
     return f"{PREFIX}{core.config.advertise_port}/{core.config.advertise_address}"
 
 
+def pods_can_reach(address: str, port: int) -> bool:
+    """Whether a server is fit to be an endpoint. The port is 0 where the system has picked one."""
+    parsed = ipaddress.ip_address(address)
+    return bool(port) and not (parsed.is_loopback or parsed.is_unspecified)
+
+
 async def endpoints(core: Core) -> tuple[int, list[str]]:
     """Returns the Service's one port, and the addresses of the servers that have it. All servers come to the same answer."""
     keys = [kv.key for kv in (await core.store.range(PREFIX)).kvs] or [_key(core)]
@@ -40,7 +46,7 @@ class Presence:
         self._task: asyncio.Task[None] | None = None
 
     def start(self) -> None:
-        if not ipaddress.ip_address(self._core.config.advertise_address).is_loopback:
+        if pods_can_reach(self._core.config.advertise_address, self._core.config.advertise_port):
             self._task = asyncio.create_task(self._run())
 
     async def stop(self) -> None:

@@ -25,6 +25,7 @@ from navarch.machinery.clock import rfc3339
 from navarch.machinery.errors import StatusError
 from navarch.machinery.names import ip_family
 from navarch.machinery.types import GroupResource, Obj
+from navarch.store.interface import FullError
 
 ATTEMPTS, RETRY_SECONDS = 6, 0.1
 SYSTEM_NAMESPACES = ("kube-system", "kube-public", "kube-node-lease", "default")
@@ -39,8 +40,10 @@ CLASS_DESCRIPTIONS = {
 }
 
 
-async def ensure(core: Core, client: Client) -> None:
-    """Creates what is missing, at a server's start. It begins anew when another server was first, or the store was away."""
+async def ensure(core: Core, client: Client) -> bool:
+    """Creates what is missing, at a server's start. It begins anew when another server was first, or the store was away.
+
+    Returns False where the store is full, and `keep` has work left."""
     for attempt in range(1, ATTEMPTS):
         try:
             return await _ensure(core, client)
@@ -49,7 +52,7 @@ async def ensure(core: Core, client: Client) -> None:
     return await _ensure(core, client)
 
 
-async def _ensure(core: Core, client: Client) -> None:
+async def _ensure(core: Core, client: Client) -> bool:
     await _namespaces(core, client)
     for name, value in SYSTEM_CLASSES.items():
         await _create(
@@ -60,7 +63,11 @@ async def _ensure(core: Core, client: Client) -> None:
         )
     await _policy(core, client)
     await apiservices.ensure(core, client)
-    await keep(core, client)
+    try:
+        await keep(core, client)
+    except FullError:  # somebody must serve the deletions that make room
+        return False
+    return True
 
 
 async def keep(core: Core, client: Client) -> None:
@@ -143,8 +150,8 @@ async def _kubernetes_service(core: Core, client: Client) -> None:
         },
     }
     await _create(core, client, SERVICES, service, "default")
-    if ipaddress.ip_address(addresses[0]).is_loopback:
-        return  # no pod could reach it there
+    if not peers.pods_can_reach(addresses[0], number):
+        return
     port = {"name": "https", "port": number, "protocol": "TCP"}
     await _keep(
         core,

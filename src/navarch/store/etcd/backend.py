@@ -20,6 +20,7 @@ from navarch.store.interface import (
     CompactedError,
     ConflictError,
     Event,
+    FullError,
     FutureError,
     Page,
     UnavailableError,
@@ -81,7 +82,13 @@ class EtcdBackend:
             "success": [_operation(write, lease) for write in ((*writes, Write(NOTE, note)) if note else writes)],
             "failure": [{"range": {"key": _bytes(key)}} for key, _ in expected],
         }
-        answer = await self.client.call("Txn", request)
+        try:
+            answer = await self.client.call("Txn", request)
+        except FullError:
+            if not note or any(write.value is not None for write in writes):
+                raise
+            request["success"].pop()  # it still deletes, which makes room, but takes no note
+            answer = await self.client.call("Txn", request)
         if answer.get("succeeded"):
             return self._ours(answer["header"]["revision"])
         found = zip(expected, (self._first(each["range"]) for each in answer["responses"]), strict=True)

@@ -19,7 +19,7 @@ from navarch.machinery.errors import StatusError
 from navarch.machinery.types import Obj
 from navarch.store.etcd.address import EtcdAddress
 from navarch.store.etcd.messages import MESSAGES, PATHS
-from navarch.store.interface import CompactedError, FutureError, UnavailableError
+from navarch.store.interface import CompactedError, FullError, FutureError, UnavailableError
 
 CALL_SECONDS = 30.0
 PATIENCE_SECONDS = 5.0
@@ -33,8 +33,8 @@ OPTIONS = (
     ("grpc.enable_http_proxy", 0),
     ("grpc.enable_retries", 0),
 )
+FULL = "it is full: run `navarch store defragment`, or first raise its --quota-backend-bytes"
 REMEDIES = {
-    "database space exceeded": "it is full: run `navarch store defragment`, or first raise its --quota-backend-bytes",
     "permission denied": "the user must be allowed to read and write all keys",
     "authentication failed": "the user or the password is wrong",
     "user name is empty": "it wants a user: etcd://USER@HOST?password-file=FILE",
@@ -197,6 +197,8 @@ class EtcdClient:
             return FutureError(self._revision)
         if "too large" in text or "larger than max" in text or "too many operations" in text:
             return StatusError(500, "", text)
+        if "database space exceeded" in text:
+            return FullError(f"etcd at {connection.member}: {FULL}")
         if remedy := next((remedy for words, remedy in REMEDIES.items() if words in text), ""):
             return UnavailableError(f"etcd at {connection.member}: {remedy}")
         self._replace(connection, 1)
