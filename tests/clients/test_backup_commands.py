@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import importlib
 import os
 import shutil
@@ -23,8 +24,15 @@ from navarch.cluster.backup.revocations import later_lists
 from navarch.cluster.backup.sealing import Key
 from navarch.cluster.backup.storage import Folder
 from navarch.cluster.errors import ClusterError
+from navarch.history.config import HistoryConfig
+from navarch.history.recorder import Recorder
+from navarch.machinery.clock import RealWorld
 from navarch.machinery.deny_list import DENY_LIST
 from navarch.store import sqlitefile
+from navarch.store.encryption import configuration
+from navarch.store.encryption.store import EncryptedStore
+from navarch.store.interface import Write
+from navarch.store.sqlite import SqliteStore
 
 CONFIG_MAPS = "/api/v1/namespaces/default/configmaps"
 
@@ -255,3 +263,29 @@ def test_revocations_outlast_a_restore_and_lock_no_administrator_out(backups: Ba
     backups.run("create", "--data-dir", copy.directory)
     left_behind, repository = next(copy.directory.glob("replaced-*/store.db")), backups.repository()
     assert str(left_behind) not in later_lists(repository, repository.readable()[0], left_behind)
+
+
+def test_a_secret_whose_old_key_is_gone_is_restored_as_in_the_backup(backups: Backups, tmp_path: Path) -> None:
+    folder, key = tmp_path / "rotated", "/registry/core/secrets/default/password"
+    backups.run("restore", "--data-dir", folder, "--old-cluster-is-gone")
+    shutil.rmtree(backups.where)
+    (folder / "encryption.yaml").unlink()
+    rules = configuration.ensure(folder / "encryption.yaml")
+
+    async def rotate() -> int:
+        store, world = await SqliteStore.open(folder / "store.db", RealWorld()), RealWorld()
+        recorder, before = Recorder(store, world, HistoryConfig(folder / "history.db")), store.revision
+        await recorder.start()
+        await EncryptedStore(store, rules).commit([Write(key, b"{}")])
+        await recorder.stop()
+        await store.close()
+        return before
+
+    moment = asyncio.run(rotate())
+    backups.run("create", "--data-dir", folder)
+    said = backups.run("restore", "--data-dir", tmp_path / "earlier", "--at", moment)
+    assert "secrets/default/password needs a key that was removed" in said
+    (kv,) = (
+        kv for page in sqlitefile.snapshot(tmp_path / "earlier" / "store.db", 500) for kv in page.kvs if kv.key == key
+    )
+    assert rules[0][1].decrypt(kv.value, key.encode()).value == b"{}"

@@ -16,13 +16,11 @@ import orjson
 
 from navarch.history.config import HistoryConfig
 from navarch.machinery.clock import rfc3339
-from navarch.store.interface import KV, OWN, Event
+from navarch.store.interface import KV, OWN, PURGE, Event
 
 UNLOGGED = (OWN, "/registry/coordination.k8s.io/leases/", "/registry/core/events/")
 """Prefixes of keys without a past. Heartbeats would push out what people look for."""
 SECRETS = "/registry/core/secrets/"
-PURGE = f"{OWN}history/purge"
-"""Writing a key, or a prefix that ends in a slash, to this key has every server's log forget those values."""
 NEWEST = 2**63 - 1
 ROWS_AT_ONCE = 256
 """Each statement waits for the interpreter's lock once, so it takes many rows."""

@@ -12,10 +12,10 @@ from pathlib import Path
 from typing import TypeVar
 
 from navarch.history.config import HistoryConfig
-from navarch.history.log import PURGE, UNLOGGED, Log, Span
+from navarch.history.log import UNLOGGED, Log, Span
 from navarch.machinery import errors
 from navarch.machinery.clock import World
-from navarch.store.interface import CompactedError, Event, Store, WatchHandle
+from navarch.store.interface import PURGE, CompactedError, Event, Store, WatchHandle
 
 logger = logging.getLogger(__name__)
 T = TypeVar("T")

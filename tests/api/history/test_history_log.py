@@ -22,7 +22,7 @@ from navarch.store.interface import Event, Store, Write
 from navarch.store.lagging import LaggingBackend
 from navarch.store.memory import MemoryStore
 from navarch.store.shared import SharedStore
-from navarch.testing.inprocess import api_server
+from navarch.testing.inprocess import api_server, until
 
 
 def serving(store: Store, file: Path, elder: Path | None = None) -> AbstractAsyncContextManager[ApiServer]:
@@ -122,6 +122,19 @@ async def test_secrets_are_sealed_and_a_purge_reaches_every_server(tmp_path: Pat
         assert sealed.value[-40:] not in on_disk(tmp_path)
     for each in shared:
         await each.close()
+
+
+async def test_a_secret_that_gets_encrypted_leaves_no_plain_past(tmp_path: Path) -> None:
+    store, file = MemoryStore(), tmp_path / "history.db"
+    async with api_server(store=store) as server:
+        await server.system.create(SECRETS, {"metadata": {"name": "a"}, "data": {"x": "c2VjcmV0"}}, "default")
+    async with serving(store, file) as server:
+
+        async def rewritten() -> list[Obj]:
+            return (await ask(server, "changes", kind="secret", system="true"))["items"]
+
+        await until("the Secret is encrypted", rewritten)
+        assert b"c2VjcmV0" not in on_disk(tmp_path)
 
 
 async def test_within_its_size_the_log_rolls_back_to_every_kept_revision(tmp_path: Path) -> None:

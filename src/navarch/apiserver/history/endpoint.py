@@ -14,12 +14,12 @@ from navarch.apiserver.negotiate import dump
 from navarch.apiserver.request import Request, Response
 from navarch.apiserver.storage.watchcache import ROOT
 from navarch.history.config import PATH
-from navarch.history.log import PURGE, SECRETS, UNLOGGED, Change, Filter, Log, NotKeptError
+from navarch.history.log import SECRETS, UNLOGGED, Change, Filter, Log, NotKeptError
 from navarch.history.recorder import Recorder
 from navarch.machinery import errors
 from navarch.machinery.clock import rfc3339, rfc3339_micro
 from navarch.machinery.types import GroupResource, Obj
-from navarch.store.interface import CompactedError, Write
+from navarch.store.interface import PURGE, CompactedError, Write
 
 AT_ONCE = 2
 """Requests that are worked on, one for each user; each may hold many objects."""

@@ -24,6 +24,7 @@ from navarch.history.log import Log, rollback
 from navarch.host.files import exclusively, private_folder, sync_folder, write_atomically
 from navarch.store import engines, sqlitefile
 from navarch.store.encryption import configuration as encryption
+from navarch.store.encryption.transformers import SEALED, DecryptionError
 from navarch.store.fill import fill
 from navarch.store.interface import KV
 
@@ -95,15 +96,25 @@ def _write_files(asked: Restore, stage: Path) -> None:
         write_atomically(stage / name, data)
     for each in stage.glob("**/"):
         sync_folder(each)
-    if asked.isolated and ENCRYPTION in asked.backup.files and _needs_kms(stage / ENCRYPTION):
+    if asked.isolated and any(transformer.asks for _, transformer in _keys(asked.backup)):
         raise ClusterError("this cluster needs its KMS, which an isolated copy may not call; see --old-cluster-is-gone")
 
 
-def _needs_kms(file: Path) -> bool:
-    try:
-        return any(transformer.asks for _, transformer in encryption.ensure(file))
-    except encryption.BadEncryption:  # the server says what is wrong with it
-        return False
+def _keys(backup: Manifest) -> encryption.Rules:
+    """Returns no rules where the keys are kept elsewhere, or cannot be used: the server says what is wrong with them."""
+    with suppress(KeyError, encryption.BadEncryption):
+        return encryption.parse(backup.files[ENCRYPTION])
+    return ()
+
+
+def _opens(keys: encryption.Rules, kv: KV) -> bool:
+    """Whether the restored server can read a value, as far as that is known without asking a KMS."""
+    if keys and not kv.value.startswith(SEALED + b"kms:"):
+        try:
+            encryption.transformer_of(keys, kv.key).decrypt(kv.value, kv.key.encode())
+        except DecryptionError:
+            return False
+    return True
 
 
 def _changes_back(asked: Restore, file: Path) -> dict[str, KV | None]:
@@ -118,9 +129,11 @@ def _changes_back(asked: Restore, file: Path) -> dict[str, KV | None]:
         found = rollback(file, backup.revision, revision)
     for each in list(file.parent.glob(f"{file.name}*")):
         each.unlink()
-    for key in found.purged:
-        asked.say(f"The past of {key.removeprefix('/registry/')} was purged: it is as when the backup was made.")
-    return found.values
+    keys, lost = _keys(backup), dict.fromkeys(found.purged, "was purged")
+    lost |= {key: "needs a key that was removed" for key, kv in found.values.items() if kv and not _opens(keys, kv)}
+    for key, why in lost.items():
+        asked.say(f"The past of {key.removeprefix('/registry/')} {why}: it is as when the backup was made.")
+    return {key: kv for key, kv in found.values.items() if key not in lost}
 
 
 async def _objects(asked: Restore, changes: dict[str, KV | None]) -> AsyncGenerator[Sequence[KV]]:

@@ -10,12 +10,10 @@ from navarch.apiserver.storage.watchcache import MALFORMED
 from navarch.cluster.errors import ClusterError
 from navarch.cluster.moving import layout
 from navarch.machinery.errors import StatusError
-from navarch.store.encryption.configuration import Rules
+from navarch.store.encryption.configuration import Rules, transformer_of
 from navarch.store.encryption.kms import KmsError
-from navarch.store.encryption.transformers import DecryptionError, Identity, Transformer
+from navarch.store.encryption.transformers import DecryptionError
 from navarch.store.interface import KV, OWN
-
-PLAIN = Transformer([Identity()])
 
 
 @dataclass(frozen=True, slots=True)
@@ -52,7 +50,7 @@ class Translation:
 
     async def _value(self, kv: KV, new_key: str) -> bytes:
         our_key = kv.key if self.to_upstream else new_key
-        reader = _transformer(self.source_keys, our_key)
+        reader = transformer_of(self.source_keys, our_key)
         await reader.learn(kv.value)
         plain = reader.decrypt(kv.value, kv.key.encode()).value
         try:
@@ -61,8 +59,4 @@ class Translation:
             raise ClusterError(f"{kv.key}: {error}") from None
         except (*MALFORMED, StatusError):
             raise ClusterError(f"{kv.key} holds no object of its kind in JSON or protobuf") from None
-        return _transformer(self.destination_keys, our_key).encrypt(value, new_key.encode())
-
-
-def _transformer(rules: Rules, our_key: str) -> Transformer:
-    return next((transformer for prefix, transformer in rules if our_key.startswith(prefix)), PLAIN)
+        return transformer_of(self.destination_keys, our_key).encrypt(value, new_key.encode())

@@ -22,6 +22,11 @@ AES_SIZES, BOX_SIZES = (16, 24, 32), (32,)
 PROVIDERS = ("aesgcm", "aescbc", "secretbox", "identity", "kms")
 Rules = Sequence[tuple[str, Transformer]]
 """(prefix of the store's keys, how their values are kept), the first that fits."""
+PLAIN = Transformer([Identity()])
+
+
+def transformer_of(rules: Rules, key: str) -> Transformer:
+    return next((transformer for prefix, transformer in rules if key.startswith(prefix)), PLAIN)
 
 
 class BadEncryption(Exception):

@@ -9,9 +9,10 @@ from contextlib import suppress
 
 from navarch.machinery.clock import World
 from navarch.store.encryption.configuration import Rules
-from navarch.store.encryption.transformers import DecryptionError, Transformer
+from navarch.store.encryption.transformers import SEALED, DecryptionError, Transformer
 from navarch.store.interface import (
     KV,
+    PURGE,
     Committed,
     ConflictError,
     Event,
@@ -194,8 +195,11 @@ class EncryptedStore:
             return False
         if not stale:
             return False
+        writes = [Write(kv.key, value, kv.mod_revision)]
+        if not kv.value.startswith(SEALED):  # history would keep the plain value
+            writes.append(Write(PURGE, kv.key.encode()))
         try:
-            await self.commit((Write(kv.key, value, kv.mod_revision),))
+            await self.commit(writes)
         except ConflictError:
             return False
         return True

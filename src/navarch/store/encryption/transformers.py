@@ -10,6 +10,8 @@ from collections.abc import Sequence
 from typing import Any, NamedTuple
 
 BLOCK, GCM_NONCE, BOX_NONCE = 16, 12, 24
+SEALED = b"k8s:enc:"
+"""How all encrypted values begin."""
 
 
 class DecryptionError(Exception):
@@ -134,7 +136,7 @@ class Identity(BaseCipher):
         return value
 
     def decrypt(self, data: bytes, place: bytes) -> bytes:
-        if data.startswith(b"k8s:enc:"):
+        if data.startswith(SEALED):
             raise DecryptionError("identity transformer tried to read encrypted data")
         return data
 
