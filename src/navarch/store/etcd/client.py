@@ -40,6 +40,8 @@ REMEDIES = {
     "user name is empty": "it wants a user: etcd://USER@HOST?password-file=FILE",
 }
 """Words of an error that every member would give -> what to do."""
+HUNG_UP = ("TSI_DATA_CORRUPTED", "BAD_CERTIFICATE", "Socket closed", "reset by peer", "Broken pipe")
+"""How gRPC tells that its certificate was refused, which TLS 1.3 does only after the handshake."""
 
 
 class MemberError(UnavailableError):
@@ -204,6 +206,8 @@ class EtcdClient:
         self._replace(connection, 1)
         if "CERTIFICATE_VERIFY_FAILED" in text:
             text = f"its certificate has expired, or is not from the authority in {self.address.ca}"
+        elif self.address.cert and not self._cluster and any(words in text for words in HUNG_UP):
+            text = f"it hung up; it may not accept the certificate in {self.address.cert}, if that has expired or is of another authority"
         elif not (self._cluster or self.address.cert or "refused" in text):  # it has never answered
             text += "; if it wants certificates, the address needs ?ca=FILE&cert=FILE&key=FILE"
         return MemberError(f"etcd at {connection.member}: {text.rpartition(f'{connection.member}: ')[2]}")
