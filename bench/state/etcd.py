@@ -50,15 +50,26 @@ async def rates(one: Etcd, writers: int) -> tuple[float, float]:
     return len(bare) / 2, len(ours) / 2
 
 
-async def pause(three: Etcd, how: signal.Signals, victim: int, used: int) -> float:
-    """Returns the longest time without an acknowledged write. Members are counted from the leader."""
+async def pause(three: Etcd, how: signal.Signals | None, victim: int, used: int) -> float:
+    """Returns the longest time without an acknowledged write. Members are counted from the leader.
+
+    Without a signal the victim is cut off from its peers.
+    """
     leader, members = await three.leader(), three.address.members
     victim, used = (leader + victim) % 3, (leader + used) % 3
     store = await open_store(replace(three.address, members=members[used:] + members[:used]), RealWorld())
-    asyncio.get_running_loop().call_later(1, three.processes[victim].send_signal, how)
+
+    def fail() -> None:
+        if how:
+            three.processes[victim].send_signal(how)
+        else:
+            three.cut_off = victim
+
+    asyncio.get_running_loop().call_later(1, fail)
     moments = [*await answers(lambda: store.commit([Write(next(KEYS), b"x", 0)]), 32, 6), time.monotonic()]
     await store.close()
     three.kill(victim)
+    three.cut_off = None
     three.start(victim)
     return max(later - earlier for earlier, later in itertools.pairwise(moments))
 
@@ -70,11 +81,11 @@ async def report(folder: Path) -> None:
         for writers in (1, 32):
             bare, ours = map(median, zip(*[await rates(one, writers) for _ in range(3)], strict=True))
             speed.add(str(writers), bare, ours, f"{ours / bare:.2f}")
-    pauses = Report("Seconds without a write, under 32 writers", ["member", "killed", "frozen"])
+    pauses = Report("Seconds without a write, under 32 writers", ["member", "killed", "frozen", "cut off"])
     pauses.begin()
-    async with etcd(folder / "three", members=3) as three:
+    async with etcd(folder / "three", members=3, relayed=True) as three:
         for name, victim, used in (("the leader, in use", 0, 0), ("the leader", 0, 1), ("a follower, in use", 1, 1)):
-            pauses.add(name, *[await pause(three, how, victim, used) for how in (signal.SIGKILL, signal.SIGSTOP)])
+            pauses.add(name, *[await pause(three, how, victim, used) for how in (signal.SIGKILL, signal.SIGSTOP, None)])
 
 
 def measure() -> None:

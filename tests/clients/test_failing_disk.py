@@ -6,6 +6,7 @@ import asyncio
 import os
 import resource
 import subprocess
+import sys
 from collections.abc import Callable, Generator
 from pathlib import Path
 
@@ -35,6 +36,16 @@ def small_disk(tmp_path: Path) -> Generator[int]:
     finally:
         holder.kill()
         holder.wait()
+
+
+def fill(filler: Path, but: int = 0) -> None:
+    """Leaves so many bytes of its disk free."""
+    with filler.open("wb", buffering=0) as file:
+        try:
+            while True:
+                file.write(bytes(1 << 20))
+        except OSError:
+            file.truncate(file.tell() - but)
 
 
 async def create(client: HttpClient, name: str) -> None:
@@ -96,7 +107,7 @@ async def test_a_disk_that_fails_for_a_while(tmp_path: Path) -> None:
     server = Server(tmp_path)
 
     def limit(size: int) -> None:
-        assert server.process
+        assert server.process and server.process.pid
         resource.prlimit(server.process.pid, resource.RLIMIT_FSIZE, (size, resource.RLIM_INFINITY))
 
     await ride_out(server, lambda: limit(0), lambda: limit(resource.RLIM_INFINITY))
@@ -106,13 +117,43 @@ async def test_a_disk_that_fails_for_a_while(tmp_path: Path) -> None:
 async def test_a_disk_that_is_full_for_a_while(tmp_path: Path, small_disk: int) -> None:
     server = Server(tmp_path, namespace=small_disk)
     filler = server.directory / "filler"
+    await ride_out(server, lambda: fill(filler), filler.unlink)
 
-    def fill() -> None:
-        with filler.open("wb", buffering=0) as file:
-            try:
-                while True:
-                    file.write(bytes(4096))
-            except OSError:
-                return
 
-    await ride_out(server, fill, filler.unlink)
+@pytest.mark.slow
+@pytest.mark.skipif(os.getuid() != 0, reason="mounts a file system")
+async def test_backups_and_copies_onto_a_full_disk(tmp_path: Path, small_disk: int) -> None:
+    server = Server(tmp_path / "data", namespace=small_disk)
+    server.directory.mkdir()
+    filler, data = server.directory.with_name("filler"), "--data-dir=data"
+    backups = "backups", "--key-file=key"
+
+    def navarch(*words: str) -> subprocess.CompletedProcess[str]:
+        within = "nsenter", f"--mount=/proc/{small_disk}/ns/mnt", "env", f"--chdir={tmp_path}"
+        command = [*within, sys.executable, "-m", "navarch.cli.main", *words]
+        return subprocess.run(command, capture_output=True, text=True, check=False, timeout=200)
+
+    async def start_and_create(name: str) -> set[str]:
+        try:
+            await server.start()
+            await create(client := HttpClient.from_kubeconfig(server.kubeconfig), name)
+            found = await names(client)
+            await client.close()
+            return found
+        finally:
+            server.kill()
+
+    await start_and_create("before")
+    navarch("backup", "create", *backups, data).check_returncode()
+    await start_and_create("since")
+    for words, free in (
+        (("backup", "create", *backups, data, "--full", "--keep=1"), 8_000),
+        (("backup", "restore", *backups, data, "--replace"), 100_000),
+        (("store", "copy", "data/store.db", "copy.db"), 100_000),
+    ):
+        fill(filler, but=free)
+        done = navarch(*words)
+        assert done.returncode == 1 and done.stderr.count("\n") == 1 and "free some space" in done.stderr, done
+    filler.unlink()
+    assert "whole" in navarch("backup", "verify", *backups).stdout
+    assert await start_and_create("after") == {"before", "since", "after"}

@@ -1,4 +1,4 @@
-"""The etcd engine against real members: ones that die or freeze, that want a password, or that are somebody else's."""
+"""The etcd engine against real members: ones that die, freeze or are cut off, that want a password, or that are somebody else's."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from dataclasses import replace
 from pathlib import Path
 
 import pytest
-from tests.support.etcd import etcd
+from tests.support.etcd import Etcd, etcd
 
 from navarch.apiserver.config import ApiServerConfig
 from navarch.client.resources import CONFIG_MAPS
@@ -26,6 +26,7 @@ from navarch.store.etcd.address import EtcdAddress
 from navarch.store.etcd.maintenance import NOSPACE
 from navarch.store.interface import ConflictError, Event, FullError, UnavailableError, Write
 from navarch.store.shared import Fence, SharedStore
+from navarch.testing.files import keep_pair
 from navarch.testing.inprocess import api_server, until
 
 pytestmark = pytest.mark.slow
@@ -40,8 +41,12 @@ async def opened(address: EtcdAddress) -> AsyncGenerator[SharedStore]:
         await store.close()
 
 
-async def test_nothing_is_lost_or_seen_twice_while_members_die_and_freeze(tmp_path: Path) -> None:
-    async with etcd(tmp_path, members=3) as members, opened(members.address) as store:
+async def is_alone(members: Etcd, number: int) -> bool:
+    return not (await members.status(number)).get("leader")
+
+
+async def test_nothing_is_lost_or_seen_twice_while_members_die_freeze_and_are_cut_off(tmp_path: Path) -> None:
+    async with etcd(tmp_path, members=3, relayed=True) as members, opened(members.address) as store:
         seen: list[Event] = []
         acknowledged: dict[str, int] = {}
         store.watch("", 0, seen.extend)
@@ -62,6 +67,10 @@ async def test_nothing_is_lost_or_seen_twice_while_members_die_and_freeze(tmp_pa
         members.processes[0].send_signal(signal.SIGSTOP)
         await goes_on()
         members.processes[0].send_signal(signal.SIGCONT)
+        members.cut_off = 1  # the one that the store has turned to
+        await goes_on()
+        await until("it has no leader", lambda: is_alone(members, 1), seconds=90)
+        members.cut_off = None
         members.kill(await members.leader())
         await goes_on()
         assert all(writer.cancel() for writer in writers)
@@ -131,6 +140,9 @@ async def test_what_is_somebody_elses_is_refused(tmp_path: Path, monkeypatch: py
         monkeypatch.setattr(client, "PATIENCE_SECONDS", 0)
         with pytest.raises(ConnectionError, match="not from the authority"):
             await open_own(replace(one.address, ca=tmp_path / "other.crt"), ours, world)
+        cert, key = keep_pair(tmp_path, "stranger", Authority.new("other").client("api"))
+        with pytest.raises(ConnectionError, match="may not accept the certificate in"):
+            await open_own(replace(one.address, cert=cert, key=key), ours, world)
 
 
 async def test_a_read_tries_every_member(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
