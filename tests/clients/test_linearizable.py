@@ -1,6 +1,6 @@
 """Clients write and read a few objects at once while the API server is killed again and again: one order explains it all.
 
-`script/suite durability kills` makes it longer.
+`script/suite kills` makes it longer.
 """
 
 from __future__ import annotations
@@ -9,13 +9,13 @@ import asyncio
 import itertools
 import random
 import shutil
-import statistics
 import time
 from collections.abc import Awaitable, Callable, Sequence
 from contextlib import AsyncExitStack
 from pathlib import Path
 from typing import Any
 
+import psutil
 import pytest
 from tests.support.etcd import etcd
 from tests.support.history import ABSENT, NEVER, Listed, Operation, unexplained
@@ -28,8 +28,8 @@ from navarch.machinery.errors import StatusError
 
 CLIENTS = 32
 KEYS = 32
-BETWEEN = 250
-"""Answers between two kills."""
+BETWEEN = 3
+"""Answers that every client has had between two kills, at the least."""
 NS = "default"
 REFUSED = (404, 409)
 
@@ -84,6 +84,7 @@ class Player:
                 raise
             operation.ended = time.monotonic()
             operation.done = kind == "get"
+            self.answers += 1
             self.seen.pop(key, None)
         except Failure as error:
             self.seen.pop(key, None)
@@ -132,15 +133,14 @@ class Player:
         self.lists.append(Listed(began, time.monotonic(), int(found.resource_version), values))
 
 
-async def play(servers: Sequence[Server], kills: int, kill: Callable[[int], Awaitable[None]]) -> None:
-    """Calls `kill`, which also starts anew what it killed, while clients write. Then judges what they saw."""
+async def play(servers: Sequence[Server], kills: int, kill: Callable[[int], Awaitable[None]]) -> str:
+    """Calls `kill`, which also starts anew what it killed, while clients write. Then judges what they saw, and says how much it was."""
     players = [Player(number, servers[number % len(servers)].kubeconfig) for number in range(CLIENTS)]
-    seconds: list[float] = []
 
     async def progress() -> None:
-        enough = sum(player.answers for player in players) + BETWEEN
-        async with asyncio.timeout(120):
-            while sum(player.answers for player in players) < enough:
+        enough = {player: player.answers + BETWEEN for player in players}
+        async with asyncio.timeout(300):
+            while any(player.answers < enough[player] for player in players):
                 await asyncio.sleep(0.01)
 
     async with asyncio.TaskGroup() as group:
@@ -148,43 +148,48 @@ async def play(servers: Sequence[Server], kills: int, kill: Callable[[int], Awai
             group.create_task(player.run())
         for number in range(kills):
             await progress()
-            began = time.monotonic()
             for player in players:
-                player.slow_from = began + 2
+                player.slow_from = time.monotonic() + 2
             await kill(number)
             for player in players:
                 player.slow_from = NEVER
-            seconds.append(time.monotonic() - began)
         await progress()
         for player in players:
             player.stopping = True
     operations = [each for player in players for each in player.operations]
     lists = [each for player in players for each in player.lists]
     assert not unexplained(operations, lists)
-    assert lists and any(o.ended == NEVER for o in operations), "no kill came between a request and its answer"
-    back = f"back in {statistics.median(seconds):.1f} s (median), {max(seconds):.1f} s at most"
-    figure(f"{kills} kills with {len(servers)} API server(s): {len(operations)} operations are linearizable; {back}")
+    cut_short = sum(each.ended == NEVER for each in operations)
+    assert lists and cut_short, "no kill came between a request and its answer"
+    return f"{len(operations)} operations are linearizable, {cut_short} of them without an answer"
 
 
 @pytest.mark.slow
-@pytest.mark.timeout(900)
+@pytest.mark.timeout(1800)
 @pytest.mark.parametrize("batch", range(16 if FULL else 1))
 async def test_kills_of_a_server_on_sqlite(tmp_path: Path, batch: int) -> None:
-    server = Server(tmp_path)
+    server, kills, back = Server(tmp_path), 25 if FULL else 21, ""
 
     async def kill(number: int) -> None:
+        nonlocal back
+        began, is_last = time.monotonic(), number == kills - 1
         server.kill()
-        await server.start()
+        await server.start(warm=not is_last)
+        if is_last and server.process:
+            cpu = sum(psutil.Process(server.process.pid).cpu_times()[:2])
+            back = f"ready {time.monotonic() - began:.1f} s after the last, with {cpu:.1f} s of CPU"
 
     try:
-        await server.start()
-        await play([server], 25 if FULL else 21, kill)
+        await server.start(warm=True)
+        judged = await play([server], kills, kill)
     finally:
         server.kill()
+    figure(f"{kills} kills of a server on SQLite: {judged}; {back}")
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("batch", range(10 if FULL else 1))
+@pytest.mark.parametrize("batch", range(4 if FULL else 1))
+@pytest.mark.timeout(1800)
 async def test_kills_of_two_servers_and_their_etcd(tmp_path: Path, batch: int) -> None:
     async with etcd(tmp_path / "etcd", members=3) as members, AsyncExitStack() as stack:
         servers = [Server(tmp_path / name, options=("--store", str(members.address))) for name in "ab"]
@@ -195,16 +200,31 @@ async def test_kills_of_two_servers_and_their_etcd(tmp_path: Path, batch: int) -
                     servers[0].directory, server.directory, ignore=shutil.ignore_patterns("*.kubeconfig", "*.db*")
                 )
             stack.callback(server.kill)
-            await server.start()
+            await server.start(warm=True)
+
+        async def kill_all() -> None:
+            everything = list(members.processes)
+            for member in everything:
+                members.kill(member)
+            for server in servers:
+                server.kill()
+            for member in everything:
+                members.start(member)
+            await members.leader()
+            await asyncio.gather(*(server.start(warm=True) for server in servers))
 
         async def kill(number: int) -> None:
-            if number % 2:
+            if number % 5 == 3:
+                await kill_all()
+            elif number % 5 == 1:
                 members.kill(leader := await members.leader())
                 members.start(leader)
                 await members.leader()
             else:
                 server = servers[number // 2 % 2]
                 server.kill()
-                await server.start()
+                await server.start(warm=True)
 
-        await play(servers, 10 if FULL else 4, kill)
+        kills = 25 if FULL else 4
+        judged = await play(servers, kills, kill)
+    figure(f"{kills} kills of one of two servers, of the leader of their etcd, or of all five processes: {judged}")
