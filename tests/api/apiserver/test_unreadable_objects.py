@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
+import asyncio
 import base64
-from typing import Any
+from typing import Any, cast
 
 import pytest
 from tests.support import requests
@@ -12,8 +13,11 @@ from tests.support.apiserver import api_server
 from navarch.apiserver.config import ApiServerConfig
 from navarch.apiserver.request import User
 from navarch.apiserver.server import ApiServer
+from navarch.apiserver.storage.watchers import Change, Encoder, Watcher
 from navarch.client.interface import Resource
 from navarch.client.resources import CONFIG_MAPS, SECRETS
+from navarch.machinery.errors import StatusError
+from navarch.machinery.types import GroupResource
 from navarch.store.encryption.configuration import Rules, parse
 from navarch.store.interface import Write
 from navarch.store.memory import MemoryStore
@@ -67,6 +71,22 @@ async def test_what_is_no_object(value: bytes) -> None:
         assert await store.get(BAD) is None
         assert await names(server, MAPS) == ["good"]
         assert (await send(server, "DELETE", f"{MAPS}/good?{UNSAFE}"))[0] == 200
+
+
+async def test_watchers_are_not_told_that_it_was_deleted() -> None:
+    store, told, ended = MemoryStore(), list[Change](), asyncio.Event()
+    async with api_server(store=store, config=ApiServerConfig(fixed_tokens=TOKENS)) as server:
+        made = await server.system.create(CONFIG_MAPS, {"metadata": {"name": "bad"}}, "default")
+        before, fanout = store.revision, server.core.caches[GroupResource("", "configmaps")].fanout
+        watcher = Watcher(fanout, cast("Encoder", None), told.extend, ended.set, None, None, False)
+        watcher.whole = True
+        fanout.watch(watcher, before)
+        await store.commit([Write(BAD, b"k8s:enc:aesgcm:v1:new:")])
+        assert (await send(server, "GET", MAPS))[0] == 500
+        assert ended.is_set() and not told
+        with pytest.raises(StatusError, match="too old resource version"):
+            async for _ in server.system.watch(CONFIG_MAPS, resource_version=made["metadata"]["resourceVersion"]):
+                break
 
 
 async def test_what_another_key_has_sealed() -> None:

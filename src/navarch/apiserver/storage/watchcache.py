@@ -330,13 +330,15 @@ class ResourceCache:
         elif event.value is not None:
             entry = self.read(KV(key, event.value, event.create_revision, event.revision))
         if entry is None:
-            if previous is None:
-                return
-            del self._entries[key]
-            del self._keys[bisect_left(self._keys, key)]
-            for listener in self._listeners:
-                listener(None, previous)
-            self.fanout.add(Change(event.revision, None, previous))
+            if previous is not None:
+                del self._entries[key]
+                del self._keys[bisect_left(self._keys, key)]
+                for listener in self._listeners:
+                    listener(None, previous)
+            if event.value is not None:  # it cannot be read, but nobody may take it for deleted
+                self.fanout.expire(event.revision)
+            elif previous is not None:
+                self.fanout.add(Change(event.revision, None, previous))
             return
         if previous is None:
             insort(self._keys, key)

@@ -211,6 +211,12 @@ class Fanout:
         if len(self._ring) > 2 * self._limit or self._bytes > RING_BYTES:
             self._trim()
 
+    def expire(self, revision: int) -> None:
+        """Ends all watches, for a change that cannot be told. Whoever resumes from before it has to list again."""
+        self.stop()
+        self._drop(len(self._ring))
+        self.start(revision)
+
     def _trim(self) -> None:
         drop, left = max(len(self._ring) - self._limit, 0), self._bytes
         for number, change in enumerate(self._ring[:-1]):
