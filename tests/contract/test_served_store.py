@@ -18,6 +18,7 @@ from navarch.store.etcd.server import watches
 from navarch.store.etcd.server.listener import serve_etcd
 from navarch.store.interface import Event, Write
 from navarch.store.memory import MemoryStore
+from navarch.store.sqlite import SqliteStore
 from navarch.testing.inprocess import until
 
 
@@ -101,6 +102,15 @@ async def test_both_sides_see_the_writes_and_notes_of_the_other(reach: Any) -> N
         assert not other.is_fresh
         await other.fresh()
     assert here == there and [event.note for event in here] == [b"ann", b"bob"]
+
+
+async def test_the_status_tells_the_size_of_the_file(tmp_path: Path) -> None:
+    store = await SqliteStore.open(tmp_path / "store.db", RealWorld())
+    await store.commit([Write("/a", bytes(10_000))])
+    async with etcd_endpoint(store) as endpoint, grpc.aio.insecure_channel(endpoint) as channel:
+        status = MESSAGES.decode("StatusResponse", await channel.unary_unary(PATHS["Status"])(b""))
+    await store.close()
+    assert status["db_size"] > status["db_size_in_use"] >= 10_000
 
 
 async def test_a_socket_that_others_could_reach_is_refused(tmp_path: Path) -> None:

@@ -15,6 +15,7 @@ import grpc
 
 from navarch.machinery.clock import World
 from navarch.machinery.types import Obj
+from navarch.store.engines import maintenance_of
 from navarch.store.etcd.messages import MESSAGES, SERVICES
 from navarch.store.etcd.server.keys import MEMBER, RefusedError, header
 from navarch.store.etcd.server.kv import KvService
@@ -64,7 +65,10 @@ def _prepare(path: Path) -> None:
 def _handlers(store: Store, world: World, leases: Leases) -> list[Any]:
     async def status(request: Obj) -> Obj:
         errors = [store.failure] if store.failure else []
-        return {"header": header(store.revision), "version": VERSION, "leader": MEMBER, "errors": errors}
+        maintenance = maintenance_of(store)
+        files = (await maintenance.health()).replicas if maintenance else ()
+        sizes = {"db_size": sum(file.size for file in files), "db_size_in_use": sum(file.used for file in files)}
+        return {"header": header(store.revision), "version": VERSION, "leader": MEMBER, "errors": errors, **sizes}
 
     kv = KvService(store, leases)
     calls = {
