@@ -44,7 +44,7 @@ def move(config: ClusterConfig, wanted: ClusterConfig, old_is_gone: bool) -> Non
     if not is_ours:
         is_empty(destination)  # a wrong address fails here, while the API still serves
     with _control_planes_stopped(config):
-        copied = asyncio.run(copying.copy(source, destination, overwrite=is_ours))
+        copied = asyncio.run(copying.copy(source, destination, overwrite=is_ours, headroom=copying.HEADROOM_IF_STOPPED))
         if asyncio.run(copying.revision_of(source)) != copied:
             raise ClusterError(f"--store: something else writes to {source}, so the cluster stays there")
         state.save(wanted)

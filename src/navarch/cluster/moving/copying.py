@@ -22,10 +22,16 @@ if TYPE_CHECKING:
 
 HEADROOM = 1_000_000_000
 """So far above its source a copy begins: the source may go on, and its clients remember revisions."""
+HEADROOM_IF_STOPPED = 100_000
+"""Enough where nobody writes to the source. A restore takes its revisions from the clock, which needs 28 hours to outrun HEADROOM."""
 
 
 async def copy(
-    source: StoreAddress, destination: StoreAddress, translation: Translation | None = None, overwrite: bool = False
+    source: StoreAddress,
+    destination: StoreAddress,
+    translation: Translation | None = None,
+    overwrite: bool = False,
+    headroom: int = HEADROOM,
 ) -> int:
     """Returns the revision of the source that was copied. Raises ClusterError."""
     to_upstream = translation is not None and translation.to_upstream
@@ -42,7 +48,7 @@ async def copy(
                     yield page.kvs
 
             async with aclosing(translation.apply(stored()) if translation else stored()) as pages:
-                await fill(destination, pages, first.revision + HEADROOM, options)
+                await fill(destination, pages, first.revision + headroom, options)
     return first.revision
 
 
