@@ -116,6 +116,8 @@ def show_item(item: Obj, *, status: bool = True) -> None:
 def show_extent(answer: Obj) -> None:
     since = answer["completeSince"]
     click.echo(f"History is complete since {local_time(since['time'])} (revision {since['revision']}).", err=True)
+    if answer.get("gap"):
+        click.echo("Before that it has a gap. Another control plane, if there is one, may know more.", err=True)
 
 
 def local_time(text: str) -> str:

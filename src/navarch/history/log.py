@@ -16,9 +16,11 @@ import orjson
 
 from navarch.history.config import HistoryConfig
 from navarch.machinery.clock import rfc3339
-from navarch.store.interface import KV, OWN, PURGE, Event
+from navarch.store.interface import KV, PURGE, Event
 
-UNLOGGED = (OWN, "/registry/coordination.k8s.io/leases/", "/registry/core/events/")
+OBJECTS = "/registry/"
+"""Only keys below it have a past. Others are the store's own, or a guest's at its socket, whose Secrets no purge would find."""
+UNLOGGED = ("/registry/coordination.k8s.io/leases/", "/registry/core/events/")
 """Prefixes of keys without a past. Heartbeats would push out what people look for."""
 SECRETS = "/registry/core/secrets/"
 NEWEST = 2**63 - 1
@@ -120,6 +122,11 @@ class Log:
 
     def span(self) -> Span:
         return Span._make(self._db.execute("SELECT * FROM span").fetchone() or (0, 0.0, 0))
+
+    def has_gap(self) -> bool:
+        """Whether some of its changes lie before a time that it has missed."""
+        (oldest,) = self._db.execute("SELECT revision FROM changes ORDER BY rowid LIMIT 1").fetchone() or (NEWEST,)
+        return oldest < self.span().first
 
     def revision_at(self, time: float) -> int:
         """Returns the revision that was current at a time. Raises NotKeptError."""
@@ -266,7 +273,7 @@ def _is_terminating(value: bytes) -> bool:
 
 
 def rollback(file: Path, snapshot: int, revision: int) -> Rollback:
-    """Returns what takes a store from the revision `snapshot` back to an earlier one, for all keys but the UNLOGGED.
+    """Returns what takes a store from the revision `snapshot` back to an earlier one, for all OBJECTS but the UNLOGGED.
 
     Raises NotKeptError; the log of a running server is up to a second behind its store."""
     with closing(Log(file)) as log:

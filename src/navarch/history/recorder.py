@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import TypeVar
 
 from navarch.history.config import HistoryConfig
-from navarch.history.log import UNLOGGED, Log, Span
+from navarch.history.log import OBJECTS, UNLOGGED, Log, Span
 from navarch.machinery import errors
 from navarch.machinery.clock import World
 from navarch.store.interface import PURGE, CompactedError, Event, Store, WatchHandle
@@ -100,7 +100,7 @@ class Recorder:
     def _take(self, events: Sequence[Event]) -> None:
         for event in events:
             self._last = event.revision
-            if not event.key.startswith(UNLOGGED) or event.key == PURGE:
+            if (event.key.startswith(OBJECTS) and not event.key.startswith(UNLOGGED)) or event.key == PURGE:
                 self._pending.append(event)
                 self._bytes += EVENT_BYTES + (len(event.previous.value) if event.previous else 0)
         if self._bytes > MAX_PENDING_BYTES:

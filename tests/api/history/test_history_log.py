@@ -71,7 +71,10 @@ async def test_what_a_server_missed_is_fetched_or_told_as_a_gap(tmp_path: Path, 
         assert (await ask(server, "object", at=first))["object"]["data"] == {"x": "1"}
         changes = (await ask(server, "changes", system="true"))["items"]
         assert [change["manager"] for change in changes] == ["writer"] * (2 if compacted else 4)
+        assert (await ask(server, "changes"))["gap"] == compacted
         if compacted:
+            with pytest.raises(StatusError, match="cannot tell which change was the last"):
+                await ask(server, "undo", last="true", user=changes[0]["user"])
             for what in ("object", "diff", "undo"):
                 with pytest.raises(StatusError, match="complete only since"):
                     await ask(server, what, at=missed, since=missed)
@@ -137,24 +140,34 @@ async def test_a_secret_that_gets_encrypted_leaves_no_plain_past(tmp_path: Path)
         assert b"c2VjcmV0" not in on_disk(tmp_path)
 
 
+async def test_a_guest_of_the_store_leaves_no_past(tmp_path: Path) -> None:
+    store = MemoryStore()
+    async with serving(store, tmp_path / "history.db"):
+        for value in (b"hush-hush", None):
+            await store.commit([Write("/real/secrets/default/a", value)])
+    assert b"hush-hush" not in on_disk(tmp_path)
+
+
 async def test_within_its_size_the_log_rolls_back_to_every_kept_revision(tmp_path: Path) -> None:
     store, file, chance = MemoryStore(), tmp_path / "history.db", random.Random(1)
     recorder = Recorder(store, RealWorld(), HistoryConfig(file, megabytes=1))
     await recorder.start()
     for count in range(300):
         keys = chance.sample("abcdef", 2)
-        await store.commit([Write(f"/any/{key}", chance.choice([None, chance.randbytes(20_000)])) for key in keys])
+        await store.commit(
+            [Write(f"/registry/any/{key}", chance.choice([None, chance.randbytes(20_000)])) for key in keys]
+        )
         if count % 20 == 0:
             await recorder.flush()
     for _ in range(100):
         await store.commit([Write("/registry/coordination.k8s.io/leases/a/b", bytes(20_000))])
     await recorder.flush()
     span = await recorder.run(Log.span)
-    now = {kv.key: kv for kv in (await store.range("/any/")).kvs}
+    now = {kv.key: kv for kv in (await store.range("/registry/any/")).kvs}
     assert span.last - span.first > 130, "heartbeats push nothing out"
     for revision in range(span.first, span.last):
         then = now | rollback(file, span.last, revision).values
-        assert sorted(filter(None, then.values())) == (await store.range("/any/", revision=revision)).kvs
+        assert sorted(filter(None, then.values())) == (await store.range("/registry/any/", revision=revision)).kvs
     with pytest.raises(NotKeptError):
         rollback(file, span.last, span.first - 1)
     await recorder.stop()

@@ -14,7 +14,7 @@ from navarch.apiserver.negotiate import dump
 from navarch.apiserver.request import Request, Response
 from navarch.apiserver.storage.watchcache import ROOT
 from navarch.history.config import PATH
-from navarch.history.log import SECRETS, UNLOGGED, Change, Filter, Log, NotKeptError
+from navarch.history.log import SECRETS, UNLOGGED, Change, Filter, NotKeptError
 from navarch.history.recorder import Recorder
 from navarch.machinery import errors
 from navarch.machinery.clock import rfc3339, rfc3339_micro
@@ -48,14 +48,15 @@ class HistoryEndpoint:
             raise errors.StatusError(403, "Forbidden", "nodes may not read history")
         async with self._users.setdefault(request.user.name, asyncio.Lock()), self._turns:
             await self._recorder.flush()
-            span = await self._recorder.run(Log.span)
+            span, gap = await self._recorder.run(lambda log: (log.span(), log.has_gap()))
             try:
                 tree = await answer(Past(self._core, self._recorder, request.user, span), request)
             except NotKeptError as error:
                 raise errors.expired(str(error)) from None
             except CompactedError:
                 raise errors.service_unavailable("the store has moved on meanwhile; please try again") from None
-        return Response(200, dump({"completeSince": {"revision": span.first, "time": rfc3339(span.time)}, **tree}))
+        since = {"revision": span.first, "time": rfc3339(span.time)}
+        return Response(200, dump({"completeSince": since, "gap": gap, **tree}))
 
     async def _purge(self, past: Past, request: Request) -> Obj:
         """Has every server forget the earlier values of Secrets: the request travels through the store."""
@@ -119,6 +120,8 @@ async def _undo(past: Past, request: Request) -> Obj:
         changes = await past.changes(wanted, namespace, system=False)
     elif named:
         changes = await planner.latest(await past.changes(wanted, system=False))
+        if changes:
+            _check_is_last(past, changes[0])
     else:
         raise errors.bad_request("say what to undo: an object, a revision, a command, a user or a time")
     if wanted.session and len({(change.user, change.session) for change in changes}) > 1:
@@ -132,12 +135,22 @@ async def _last_command(past: Past, wanted: Filter, namespace: str) -> Filter:
     if not found:
         return wanted
     last = found[0]
+    _check_is_last(past, last)
     if not last.session:
         raise errors.bad_request(
             f"the last change is by {last.manager or 'a client'}, which does not say what belongs to one command; "
             "look at `navarch history`, and give --since or --revision"
         )
     return wanted._replace(session=last.session)
+
+
+def _check_is_last(past: Past, newest: Change) -> None:
+    """Raises NotKeptError where the newest change in the log lies before a gap, which may hide a later one."""
+    if newest.revision < past.span.first:
+        raise NotKeptError(
+            f"this server's history has a gap before {rfc3339(past.span.time)}, so it cannot tell which change was the last; "
+            "look at `navarch history`, and give --revision or --command"
+        )
 
 
 def _told(change: Change) -> Obj:
