@@ -93,7 +93,7 @@ class Summary(NamedTuple):
     history_bytes: int
 
 
-class FullError(UnavailableError):
+class DiskFullError(UnavailableError):
     """The disk is full."""
 
 
@@ -145,7 +145,7 @@ def explained(path: Path) -> Generator[None]:
     except (sqlite3.Error, UnicodeDecodeError) as error:
         code = getattr(error, "sqlite_errorname", "").removeprefix("SQLITE_")
         if code == "FULL":
-            raise FullError(f"the disk of {path} is full; free some space there") from None
+            raise DiskFullError(f"the disk of {path} is full; free some space there") from None
         if code.startswith(DISK_ERRORS):
             raise UnavailableError(f"{path}: {error}; check its disk (df, dmesg) and its permissions") from None
         raise DamagedError(str(path), "SQLite cannot read it") from None  # its own words may quote a secret

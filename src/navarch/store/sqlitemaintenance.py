@@ -59,7 +59,7 @@ def check(path: Path) -> Health:
 def _alarm(error: UnavailableError) -> Alarm:
     if isinstance(error, DamagedError):
         return Alarm("CORRUPT", error.why)
-    return Alarm("NOSPACE" if isinstance(error, sqlitefile.FullError) else "UNAVAILABLE", error.why)
+    return Alarm("NOSPACE" if isinstance(error, sqlitefile.DiskFullError) else "UNAVAILABLE", error.why)
 
 
 def _health(path: Path, revision: int, live_bytes: int) -> Health:
