@@ -56,5 +56,4 @@ async def _give(api: Client, resource: Resource, obj: Obj) -> None:
     except StatusError as error:
         if error.code != 409:
             raise
-    metadata = role["metadata"] | {"annotations": {**annotations_of(role), mark: "true"}}
-    await api.update(CLUSTER_ROLES, role | {"metadata": metadata})
+    await api.patch(CLUSTER_ROLES, INGRESS, {"metadata": {"annotations": {mark: "true"}}})
