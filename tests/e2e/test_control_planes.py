@@ -40,6 +40,15 @@ def test_every_control_plane_knows_why_a_pod_waits(three: Cluster) -> None:
         wait_for(f"{plane.name} knows", lambda api=api: api.get(path("default", "waits"))["scheduling"])
 
 
+def test_control_planes_and_etcd_come_before_the_start_of_containers(three: Cluster) -> None:
+    if run("nice", "-n", "-1", "nice", check=False).stdout == run("nice").stdout:
+        pytest.skip("no process can be given a higher priority here")
+    runtime = os.getpriority(os.PRIO_PROCESS, three.process("containerd"))
+    for number in three.config.planes:
+        for pid in pids(three, number):
+            assert os.getpriority(os.PRIO_PGRP, pid) < runtime
+
+
 def test_audit_logs_name_the_client_and_not_the_balancer(three: Cluster) -> None:
     config = three.config
     api = AdminApi.of(config, config.nodes[0].api_url)

@@ -68,7 +68,8 @@ def child(node: NodeConfig, name: str) -> Child:
         command = runtime.containerd_command(layout)
     else:
         command = navarch_command(layout, "agent")
-    return Child(name, command, layout.run, layout.logs, environment_of(node.spec, os.environ))
+    urgent = name not in (CONTAINERD, NODE)  # or the start of many containers keeps a leader from renewing its Lease
+    return Child(name, command, layout.run, layout.logs, environment_of(node.spec, os.environ), urgent)
 
 
 MEMBERS = tuple(numbered(ETCD, number + 1) for number in range(MAX_PLANES))

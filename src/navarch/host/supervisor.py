@@ -26,6 +26,8 @@ STABLE_SECONDS = 10.0
 """A child that ran this long starts again at once when it dies."""
 LOG_SECONDS, LOG_BYTES = 60.0, 10 << 20
 """How often logs are looked at, and how long they may be then."""
+URGENT_NICENESS = -10
+"""Added to the supervisor's own: such a process gets as much of a busy processor as nine others."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -82,16 +84,23 @@ def _wait(pidfd: int, seconds: float) -> bool:
 
 
 class Child:
-    """One supervised process."""
+    """One supervised process. An `urgent` one comes before the others on a busy machine, where the supervisor may see to that."""
 
     def __init__(
-        self, name: str, command: Sequence[str], run: Path, logs: Path, environment: Mapping[str, str] | None = None
+        self,
+        name: str,
+        command: Sequence[str],
+        run: Path,
+        logs: Path,
+        environment: Mapping[str, str] | None = None,
+        urgent: bool = False,
     ) -> None:
         self.name = name
         self.command = list(command)
         self.pid_file = run / f"{name}.pid"
         self.log = logs / f"{name}.log"
         self.environment = environment
+        self.urgent = urgent
         self.pidfd = -1
         self.started = 0.0
         self.backoff = 0.0
@@ -137,6 +146,9 @@ class Child:
                 start_new_session=True,
                 env=self.environment,
             )
+        if self.urgent:
+            with contextlib.suppress(PermissionError, ProcessLookupError):  # by its group, which has all its threads
+                os.setpriority(os.PRIO_PGRP, popen.pid, os.getpriority(os.PRIO_PROCESS, 0) + URGENT_NICENESS)
         process = Process.of(popen.pid)
         if process is None:  # gone already: a stand-in that is never alive, so that it is started again
             process = Process(popen.pid, "")
