@@ -19,6 +19,7 @@ from bench.report import Report, median
 from navarch.machinery.clock import RealWorld
 from navarch.store.engines import open_store
 from navarch.store.etcd.client import EtcdClient
+from navarch.store.etcd.messages import COMPARE_MOD
 from navarch.store.interface import UnavailableError, Write
 
 VALUE = bytes(2048)
@@ -39,15 +40,22 @@ async def answers(write: Callable[[], Awaitable[object]], writers: int, seconds:
     return moments
 
 
-async def rates(one: Etcd, writers: int) -> tuple[float, float]:
-    """Returns writes a second: bare puts that nobody watches, and commits of the engine."""
+async def rates(one: Etcd, writers: int) -> tuple[float, float, float]:
+    """Returns writes a second: bare puts, bare transactions that create a key, and commits of the engine. Only the last are watched."""
     client = EtcdClient(one.address)
-    bare = await answers(lambda: client.call("Put", {"key": next(KEYS).encode(), "value": VALUE}), writers, 2)
+
+    def create() -> Awaitable[object]:
+        key = next(KEYS).encode()
+        absent = {"target": COMPARE_MOD, "key": key, "mod_revision": 0}
+        return client.call("Txn", {"compare": [absent], "success": [{"put": {"key": key, "value": VALUE}}]})
+
+    puts = await answers(lambda: client.call("Put", {"key": next(KEYS).encode(), "value": VALUE}), writers, 2)
+    transactions = await answers(create, writers, 2)
     await client.close()
     store = await open_store(one.address, RealWorld())
     ours = await answers(lambda: store.commit([Write(next(KEYS), VALUE, 0)]), writers, 2)
     await store.close()
-    return len(bare) / 2, len(ours) / 2
+    return len(puts) / 2, len(transactions) / 2, len(ours) / 2
 
 
 async def pause(three: Etcd, how: signal.Signals | None, victim: int, used: int) -> float:
@@ -75,12 +83,13 @@ async def pause(three: Etcd, how: signal.Signals | None, victim: int, used: int)
 
 
 async def report(folder: Path) -> None:
-    speed = Report("Writes of 2 KB a second, the median of three", ["writers", "bare", "engine", "ratio"])
+    columns = ["writers", "bare puts", "transactions", "engine", "to puts", "to transactions"]
+    speed = Report("Writes of 2 KB a second, the median of three", columns)
     speed.begin()
     async with etcd(folder / "one") as one:
         for writers in (1, 32):
-            bare, ours = map(median, zip(*[await rates(one, writers) for _ in range(3)], strict=True))
-            speed.add(str(writers), bare, ours, f"{ours / bare:.2f}")
+            puts, transactions, ours = map(median, zip(*[await rates(one, writers) for _ in range(3)], strict=True))
+            speed.add(str(writers), puts, transactions, ours, f"{ours / puts:.2f}", f"{ours / transactions:.2f}")
     pauses = Report("Seconds without a write, under 32 writers", ["member", "killed", "frozen", "cut off"])
     pauses.begin()
     async with etcd(folder / "three", members=3, relayed=True) as three:
