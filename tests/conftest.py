@@ -14,6 +14,8 @@ settings.register_profile("navarch", deadline=None, suppress_health_check=[Healt
 settings.register_profile("explore", deadline=None, suppress_health_check=[HealthCheck.too_slow], print_blob=True)
 settings.load_profile("navarch")
 
+os.environ["AWS_EC2_METADATA_DISABLED"] = "true"  # or boto3 asks 169.254.169.254 for credentials
+
 if late := os.environ.get("NAVARCH_TEST_DELAYS"):
     from tests.support.delays import delay_clients
 

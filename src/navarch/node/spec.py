@@ -8,6 +8,7 @@ from __future__ import annotations
 import ipaddress
 from dataclasses import dataclass
 
+from navarch.cloud.aws.spec import AwsSpec
 from navarch.cloud.nocloud.pool import Pool
 from navarch.machinery.types import Key
 
@@ -34,6 +35,8 @@ class ClusterSpec:
     """Whether the cluster follows the CIS benchmark, at the price of some convenience."""
     balancer_port: int = 0
     """With several control planes, the port at which each machine's balancer stands for them."""
+    aws: AwsSpec | None = None
+    """The cluster's place in AWS, or in the box that stands for it; None without a cloud."""
 
     def __post_init__(self) -> None:
         if not (self.pod_cidrs and self.service_cidrs):

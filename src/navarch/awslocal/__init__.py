@@ -1,0 +1,1 @@
+"""AWS in a box: moto keeps the state, and the parts here make it real."""

@@ -1,0 +1,1 @@
+"""The provider for Amazon Web Services, on boto3."""
