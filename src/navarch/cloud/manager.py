@@ -31,8 +31,12 @@ def loops(
         controllers.append((CloudNodeLifecycleController(provider.instances), "node-controller"))
     if provider.routes:
         controllers.append((RouteController(provider.routes, pod_cidrs), "route-controller"))
-    accounts = "system:serviceaccount:kube-system:"
-    return [
-        ControllerLoop(controller, client_for(accounts + account), informers, world, backoff_last=BACKOFF_LAST)
-        for controller, account in controllers
-    ]
+    return [loop(controller, account, client_for, informers, world) for controller, account in controllers]
+
+
+def loop(
+    controller: Any, account: str, client_for: Callable[[str], Client], informers: InformerFactory, world: World
+) -> ControllerLoop[Any]:
+    """Makes the loop of a controller that acts as a service account of kube-system."""
+    client = client_for(f"system:serviceaccount:kube-system:{account}")
+    return ControllerLoop(controller, client, informers, world, backoff_last=BACKOFF_LAST)

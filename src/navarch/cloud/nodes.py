@@ -13,6 +13,7 @@ from navarch.client.resources import NODES
 from navarch.cloud.balanced import addresses_of
 from navarch.cloud.provider import Instance, Instances
 from navarch.controlloop.plan import Action, Caches, Delete, EventOnResult, Plan, RecordEvent, Update, Watch
+from navarch.machinery.clock import parse_time
 from navarch.machinery.types import Key, Obj, key_of
 
 UNINITIALIZED = "node.cloudprovider.kubernetes.io/uninitialized"
@@ -21,11 +22,14 @@ PROVIDED_IPS = "alpha.kubernetes.io/provided-node-ip"
 RESERVED_LABEL = re.compile(r"(^|\.)(kubernetes|k8s)\.io/")
 ADDRESS_SECONDS = 300.0
 MONITOR_SECONDS = 5.0
+RETRY_SECONDS = 30.0
 
 
 class Observed(NamedTuple):
     node: Obj
     instance: Instance | None = None
+    problem: str = ""
+    """Why the cloud has not said whether there is one."""
 
 
 class _InstanceController:
@@ -40,7 +44,10 @@ class _InstanceController:
         return Observed(node) if node else None
 
     async def fetch(self, observed: Observed, client: Client, now: float) -> Observed:
-        return observed._replace(instance=await self._instances.get(observed.node))
+        try:
+            return observed._replace(instance=await self._instances.get(observed.node))
+        except OSError as error:
+            return observed._replace(problem=str(error))
 
 
 class CloudNodeController(_InstanceController):
@@ -49,7 +56,10 @@ class CloudNodeController(_InstanceController):
     name = "cloud-node-controller"
 
     def reconcile(self, observed: Observed, now: float) -> Plan:
-        node, instance = observed
+        node, instance, problem = observed
+        if problem:
+            event = RecordEvent(node, "Warning", "SyncNodeFailed", f"Error finding the node's machine: {problem}")
+            return Plan([event], requeue_after=_patience(node, now), reasons=[problem])
         if instance is None:
             return Plan(again=True, reasons=["the cloud does not know its machine"])
         provided = [ip for ip in objects.annotations_of(node).get(PROVIDED_IPS, "").split(",") if ip]
@@ -62,6 +72,12 @@ class CloudNodeController(_InstanceController):
             actions.append(Update(NODES, _initialized(node, instance)))
             actions.append(RecordEvent(node, "Normal", "Synced", "Node synced successfully"))
         return Plan(actions, requeue_after=ADDRESS_SECONDS, reasons=[f"its machine is {instance.provider_id}"])
+
+
+def _patience(node: Obj, now: float) -> float:
+    """Returns how long to wait after a failure. It grows with the node's age: pods wait for a new one."""
+    age = now - parse_time(node["metadata"]["creationTimestamp"])
+    return min(max(age / 4, 0.5), RETRY_SECONDS)
 
 
 def _addresses(node: Obj, instance: Instance, provided: list[str]) -> list[Obj]:
@@ -97,9 +113,11 @@ class CloudNodeLifecycleController(_InstanceController):
         return observed if objects.is_ready(observed.node) else await super().fetch(observed, client, now)
 
     def reconcile(self, observed: Observed, now: float) -> Plan:
-        node, instance = observed
+        node, instance, problem = observed
         if objects.is_ready(node):
             return Plan(_shutdown_taint(node, present=False), reasons=["it is ready"])
+        if problem:
+            return Plan(requeue_after=RETRY_SECONDS, reasons=[problem])
         if instance is not None:
             actions = _shutdown_taint(node, present=True) if instance.shut_down else []
             return Plan(actions, requeue_after=MONITOR_SECONDS, reasons=["it is not ready, but its machine exists"])

@@ -60,7 +60,9 @@ class Route(NamedTuple):
 
 
 class Routes(Protocol):
-    async def list(self) -> Sequence[Route]: ...
+    async def list(self) -> Sequence[Route] | None:
+        """None says that the network has no place for routes."""
+        ...
 
     async def create(self, destination: str, node: Obj) -> None: ...
 

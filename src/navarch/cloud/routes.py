@@ -9,13 +9,14 @@ from typing import NamedTuple
 from navarch.api import objects
 from navarch.client.interface import Client
 from navarch.client.resources import NODES
+from navarch.cloud.nodes import UNINITIALIZED
 from navarch.cloud.provider import Route, Routes
 from navarch.controlloop.plan import Action, Caches, Patch, Plan, RecordEvent, Run, Watch
 from navarch.machinery.clock import rfc3339
 from navarch.machinery.types import Key, Obj, key_of
 
 ALL = Key("", "routes")
-RESYNC_SECONDS = 60.0
+RESYNC_SECONDS, UNUSED_SECONDS = 60.0, 600.0
 UNAVAILABLE = "NetworkUnavailable"
 ROUTED = {"status": "False", "reason": "RouteCreated", "message": "RouteController created a route"}
 UNROUTED = {"status": "True", "reason": "NoRouteCreated", "message": "RouteController failed to create a route"}
@@ -23,7 +24,7 @@ UNROUTED = {"status": "True", "reason": "NoRouteCreated", "message": "RouteContr
 
 class Observed(NamedTuple):
     nodes: Sequence[Obj]
-    routes: frozenset[Route] = frozenset()
+    routes: frozenset[Route] | None = None
 
 
 class NotCreatedError(OSError):
@@ -48,10 +49,13 @@ class RouteController:
         return Observed([node for node in caches[NODES].list() if _routes_of(node)])
 
     async def fetch(self, observed: Observed, client: Client, now: float) -> Observed:
-        return observed._replace(routes=frozenset(await self._routes.list()))
+        routes = await self._routes.list()
+        return observed._replace(routes=None if routes is None else frozenset(routes))
 
     def reconcile(self, observed: Observed, now: float) -> Plan:
         nodes, routes = observed
+        if routes is None:
+            return Plan(requeue_after=UNUSED_SECONDS, reasons=["the cloud's network has no table for the cluster"])
         wanted = {route: node for node in nodes for route in _routes_of(node)}
         calls = [Run("delete", (route,)) for route in sorted(routes) if route not in wanted and self._is_ours(route)]
         calls += [Run("create", (route.destination, node)) for route, node in wanted.items() if route not in routes]
@@ -83,11 +87,18 @@ class RouteController:
 
 
 def _routes_of(node: Obj | None) -> list[Route]:
-    return [Route(cidr, node["metadata"]["name"]) for cidr in node["spec"].get("podCIDRs") or ()] if node else []
+    """A node has none until the cloud knows its machine."""
+    if node is None or objects.has_taint(node, UNINITIALIZED):
+        return []
+    return [Route(cidr, node["metadata"]["name"]) for cidr in node["spec"].get("podCIDRs") or ()]
 
 
 def _condition(node: Obj, wanted: Obj, now: float) -> list[Patch]:
-    if (objects.condition_of(node["status"], UNAVAILABLE) or {}).get("status") == wanted["status"]:
+    """Where the node's own pod network tells its state, that stands: it takes a tunnel where there is no route."""
+    has = objects.condition_of(node["status"], UNAVAILABLE)
+    if has and (
+        has["status"] == wanted["status"] or has.get("message") not in (ROUTED["message"], UNROUTED["message"])
+    ):
         return []
     made = {"type": UNAVAILABLE, **wanted, "lastTransitionTime": rfc3339(now), "lastHeartbeatTime": rfc3339(now)}
     return [Patch(NODES, key_of(node), {"status": {"conditions": [made]}}, "strategic", "status")]

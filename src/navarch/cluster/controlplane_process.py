@@ -143,13 +143,16 @@ class ControlPlaneProcess:
         await plane.start(
             spec, paths.ca_cert.read_text(), signing=paths.authority(), more=self._own_controllers(api.server)
         )
-        await self._start_cloud(plane)
+        if spec.aws is None:
+            await self._start_cloud(plane)
         gc.collect()
         gc.freeze()
         log.info("controllers and scheduler run")
         async with asyncio.TaskGroup() as tasks:
             tasks.create_task(classes.give_gateway_class(api.server.system, self._world))
             tasks.create_task(self._run_ingress(plane))
+            if spec.aws:
+                tasks.create_task(self._run_aws(api, plane))
 
     async def _keep_fresh(self, api: ApiProcess, plane: ControlPlane) -> None:
         node = self._config.nodes[0]
@@ -194,6 +197,12 @@ class ControlPlaneProcess:
         for loop in manager.loops(provider, config.spec.pod_cidrs, plane.client_for, running.informers, world):
             running.loops[loop.name] = loop
             await loop.start()
+
+    async def _run_aws(self, api: ApiProcess, plane: ControlPlane) -> None:
+        from navarch.cluster.aws import wiring
+
+        assert plane.controllers
+        await wiring.run(self._config, plane.controllers, plane.client_for, self._world, api.server.metrics)
 
     async def _run_ingress(self, plane: ControlPlane) -> None:
         from navarch.cluster.certificates import Authority

@@ -114,6 +114,8 @@ class KubeletConfig:
     taints: Sequence[Obj] = ()
     """Of a new node."""
     provider_id: str = ""
+    has_cloud: bool = False
+    """A cloud controller manager initializes the node, and adds to its addresses."""
     system_reserved: Mapping[str, str] = field(default_factory=dict[str, str])
     kube_reserved: Mapping[str, str] = field(default_factory=dict[str, str])
     """Resource -> what pods may not have of it."""

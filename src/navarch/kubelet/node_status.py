@@ -49,6 +49,7 @@ class NodeFacts:
     memory_pressure: bool = False
     disk_pressure: bool = False
     pid_pressure: bool = False
+    has_cloud: bool = False
 
 
 def labels(facts: NodeFacts) -> dict[str, str]:
@@ -62,6 +63,8 @@ def labels(facts: NodeFacts) -> dict[str, str]:
 
 
 ANNOTATIONS = {"volumes.kubernetes.io/controller-managed-attach-detach": "true"}
+FOR_THE_CLOUD = {"key": "node.cloudprovider.kubernetes.io/uninitialized", "value": "true", "effect": "NoSchedule"}
+"""The taint that a new node has until a cloud controller manager has found its machine."""
 
 
 def new_node(facts: NodeFacts, now: float) -> Obj:
@@ -84,10 +87,7 @@ def status(old: Obj, facts: NodeFacts, now: float) -> Obj:
     capacity = _capacity(facts)
     allocatable = {**capacity, **_left(facts)} | {name: str(healthy) for name, (_, healthy) in facts.devices.items()}
     return {
-        "addresses": [
-            *({"type": "InternalIP", "address": address} for address in facts.addresses),
-            {"type": "Hostname", "address": facts.name},
-        ],
+        "addresses": _addresses(old.get("addresses") or [], facts),
         "capacity": capacity,
         "allocatable": allocatable,
         "conditions": _conditions(old, facts, now),
@@ -109,6 +109,13 @@ def status(old: Obj, facts: NodeFacts, now: float) -> Obj:
         "images": _images(facts.images, facts.images_shown),
         **({"volumesInUse": list(facts.volumes_in_use)} if facts.volumes_in_use or "volumesInUse" in old else {}),
     }
+
+
+def _addresses(old: Sequence[Obj], facts: NodeFacts) -> list[Obj]:
+    """The kubelet names the internal addresses and the host's name. Those of other types are the cloud's to say."""
+    clouds = [each for each in old if facts.has_cloud and each["type"] not in ("InternalIP", "Hostname")]
+    internal = [{"type": "InternalIP", "address": address} for address in facts.addresses]
+    return [*internal, *clouds, {"type": "Hostname", "address": facts.name}]
 
 
 def changed(old: Obj, new: Obj) -> bool:

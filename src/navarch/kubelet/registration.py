@@ -113,6 +113,7 @@ class Registration:
         return NodeFacts(
             name=config.node_name,
             addresses=config.node_ips,
+            has_cloud=config.has_cloud,
             port=config.port,
             runtime=self._runtime or "containerd://",
             reserved=self._reserved(),
@@ -142,7 +143,8 @@ class Registration:
             try:
                 made = node_status.new_node(facts, self._world.now())
                 made["metadata"]["labels"] |= self._config.labels
-                made["spec"] |= {"taints": list(self._config.taints)} if self._config.taints else {}
+                taints = [*self._config.taints, *([node_status.FOR_THE_CLOUD] if facts.has_cloud else ())]
+                made["spec"] |= {"taints": taints} if taints else {}
                 made["spec"] |= {"providerID": self._config.provider_id} if self._config.provider_id else {}
                 try:
                     self.node = await self._client.create(NODES, made)

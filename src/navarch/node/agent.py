@@ -80,6 +80,7 @@ def kubelet_config(node: NodeConfig, node_ips: tuple[str, ...]) -> KubeletConfig
         load_sandbox_image=lambda: preload.load_pause(layout),
         image_makers={ENVOY_IMAGE: lambda present: preload.load_envoy(layout, present)},
         eviction_hard=EVICTION_HARD,
+        has_cloud=node.spec.aws is not None,
     )
     if layout.kubelet_configuration.exists():
         given = configuration.read(layout.kubelet_configuration)

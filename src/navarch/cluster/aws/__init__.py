@@ -1,0 +1,1 @@
+"""Clusters on AWS, and in the box that stands for it."""
