@@ -167,7 +167,7 @@ class Site(ExitStack):
         host.serve(PORT, "udp")
         return host
 
-    def add_node(self, name: str, start: bool = True) -> Node:
+    def add_node(self, name: str, start: bool = True, forbidden: tuple[str, ...] = ()) -> Node:
         """Connects and registers one of PLACES. Each has another index, strict reverse path filters, and Docker's range."""
         number, link, host = list(PLACES).index(name), PLACES[name], self.host(name)
         behind = "a" if link == "inside" else ""
@@ -200,6 +200,7 @@ class Site(ExitStack):
             state_dir=self._folder / name,
             behind=behind,
             encrypted=self._encrypted,
+            forbidden=forbidden,
         )
         cidrs = [f"10.244.{number}.0/24" if v == 4 else f"fd00:244:0:{number + 1}::/64" for v in self.versions]
         status = {"addresses": [{"type": "InternalIP", "address": each} for each in config.node_ips]}

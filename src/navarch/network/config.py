@@ -48,6 +48,8 @@ class NetworkConfig:
     encrypted: bool = False
     balanced: bool = False
     """Whether every machine has the API server's address, for its own pods and local nodes."""
+    forbidden: tuple[str, ...] = ()
+    """Addresses that the node may reach, and its pods may not."""
 
     @cached_property
     def pod_ranges(self) -> tuple[Network, ...]:

@@ -1,8 +1,9 @@
-"""Writes the pod network's nftables table: masquerade towards the world, and who may use the tunnel. Pure functions."""
+"""Writes the pod network's nftables table: masquerade, who may use the tunnel, and where no pod may go. Pure functions."""
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
+from ipaddress import ip_address
 
 from navarch.network.config import FROM_NODE_MARK, TO_NODE_MARK, VXLAN_PORT, Address, Network, NetworkConfig
 from navarch.network.peers import Peer
@@ -14,6 +15,7 @@ HOOKS = {
     "arriving": "filter hook prerouting priority -300",
     "translated": "filter hook prerouting priority -90",
     "input": "filter hook input priority -10",
+    "forward": "filter hook forward priority -10",
     "output": "route hook output priority -300",
     "postrouting": "nat hook postrouting priority 110",
 }
@@ -35,6 +37,8 @@ def table(config: NetworkConfig, me: Peer, paths: Sequence[Path]) -> str:
 
 def _family(config: NetworkConfig, me: Peer, paths: Sequence[Path], pods: Network) -> Rules:
     version, ip, api = pods.version, IP[pods.version], config.api_address
+    if forbidden := _set(map(ip_address, config.forbidden), version):
+        yield "forward", f'iifname "{config.bridge}" {ip} daddr {forbidden} reject'
     if nodes := _set((each for path in paths for each in path.peer.addresses), version):
         yield "postrouting", f"{ip} daddr {nodes} return"
         yield "input", f"{ip} saddr {nodes} meta mark set meta mark or {FROM_NODE_MARK:#x}"

@@ -20,6 +20,8 @@ STARTED = "node.started"
 """The file beside the pid files that names the node's process, once all its parts have started."""
 REMOVED = "navarch.io/removed"
 """The annotation of a Node that tells its process to give up its identity."""
+METADATA_SERVICE = "169.254.169.254", "fd00:ec2::254"
+"""Where EC2 hands out the node's role, to whoever asks."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -72,6 +74,7 @@ class NodeConfig:
             behind=self.behind,
             encrypted=spec.encrypted,
             balanced=bool(spec.balancer_port),
+            forbidden=METADATA_SERVICE if spec.aws else (),
         )
 
 
