@@ -83,3 +83,33 @@ class Provider(Protocol):
 
     @property
     def routes(self) -> Routes | None: ...
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class NodeGroup:
+    """Machines that are alike, of which the cloud keeps as many as it is told."""
+
+    name: str
+    least: int
+    most: int
+    size: int
+    """How many it is to have."""
+    machines: Sequence[str] = ()
+    """Their provider IDs, without those that are being ended."""
+    template: Obj | None = None
+    """The labels, taints and allocatable resources that a new node would have, as a Node; None where that is not known."""
+    failure: str = ""
+    """Why the machines that were last asked for do not come."""
+    idle_seconds: float = 600.0
+    idle_share: float = 0.5
+    """A node goes when for `idle_seconds` less than this share of it was requested."""
+
+
+class NodeGroups(Protocol):
+    async def list(self) -> Sequence[NodeGroup]: ...
+
+    async def resize(self, group: str, size: int) -> None: ...
+
+    async def remove(self, group: str, machine: str) -> None:
+        """Ends a machine, and makes its group smaller by one."""
+        ...

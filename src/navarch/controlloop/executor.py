@@ -17,6 +17,7 @@ from typing import Any, NamedTuple
 
 from navarch.client.informer import Informer, revision_of
 from navarch.client.interface import Client, Resource
+from navarch.client.resources import PODS
 from navarch.controlloop.event_recorder import Recorder
 from navarch.controlloop.plan import (
     Action,
@@ -24,6 +25,7 @@ from navarch.controlloop.plan import (
     Delete,
     DeleteCollection,
     EventOnResult,
+    Evict,
     Patch,
     Plan,
     RecordEvent,
@@ -156,6 +158,8 @@ class Executor:
                 await self._delete(action)
                 outcome.writes.append(Written(action.resource, action.key, 0, action.uid))
                 return action.key.name
+            case Evict():
+                return await self._evict(action, outcome)
             case RecordEvent(regarding, kind, reason, message):
                 self._recorder.emit(regarding, kind, reason, message)
                 return ""
@@ -211,6 +215,24 @@ class Executor:
         except StatusError as error:
             if error.code != 404:
                 raise
+
+    async def _evict(self, action: Evict, outcome: Outcome) -> str:
+        key, uid = key_of(action.pod), action.pod["metadata"]["uid"]
+        eviction = {
+            "apiVersion": "policy/v1",
+            "kind": "Eviction",
+            "metadata": key._asdict(),
+            "deleteOptions": {"preconditions": {"uid": uid}},
+        }
+        try:
+            await self._client.create(PODS, eviction, key.namespace, name=key.name, subresource="eviction")
+        except StatusError as error:
+            if error.code not in (404, 409, 429):
+                raise
+            return ""
+        outcome.writes.append(Written(PODS, key, 0, uid))
+        self._tell(EventOnResult(action.pod), "Normal", action.done)
+        return key.name
 
     def _note(self, outcome: Outcome, resource: Resource, written: Obj, sent: Obj | None = None) -> None:
         key = key_of(written)

@@ -70,6 +70,15 @@ class Delete:
 
 
 @dataclass(frozen=True, slots=True)
+class Evict:
+    """Asks for a pod to go. That it is gone, or that its disruption budget says no for now, is success."""
+
+    pod: Obj
+    done: tuple[str, str] = ("", "")
+    """The reason and the message of an event about the pod, if it goes."""
+
+
+@dataclass(frozen=True, slots=True)
 class RecordEvent:
     """An Event about `regarding`; equal ones are counted, not repeated (client-go's correlator)."""
 
@@ -96,7 +105,7 @@ class Run:
     arguments: tuple[Any, ...] = ()
 
 
-Action: TypeAlias = "Create | Update | Patch | Delete | DeleteCollection | RecordEvent | Run"
+Action: TypeAlias = "Create | Update | Patch | Delete | DeleteCollection | Evict | RecordEvent | Run"
 
 
 @dataclass(slots=True)
