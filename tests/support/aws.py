@@ -5,10 +5,21 @@ from __future__ import annotations
 from collections.abc import Generator
 from contextlib import contextmanager
 
+from navarch.apiserver.server import ApiServer
+from navarch.client.interface import Client
 from navarch.cloud.aws.api import AwsApi
 from navarch.cloud.aws.spec import AwsSpec
+from navarch.cluster.addons import objects
+from navarch.cluster.controlplane import ControlPlane
+from navarch.node.spec import ClusterSpec
 
 SPEC = AwsSpec(region="us-east-1", cluster="test")
+
+
+async def client_of(server: ApiServer, account: str) -> Client:
+    """Acts as a controller for AWS, with the rights that a real cluster gives it."""
+    await objects.publish(server.system, ClusterSpec(aws=SPEC))
+    return ControlPlane(server).client_for(f"system:serviceaccount:kube-system:{account}")
 
 
 @contextmanager

@@ -8,6 +8,7 @@ from dataclasses import replace
 from typing import Any
 
 import pytest
+from tests.support.aws import client_of
 from tests.support.hollow import cluster, hears, is_running, manifest, seen, told, until
 from tests.support.objects import deployment
 
@@ -34,7 +35,7 @@ def group(name: str, cpu: str, taints: Sequence[Obj] = (), **more: Any) -> NodeG
         "spec": {"taints": list(taints)},
         "status": {"allocatable": {"cpu": cpu, "memory": "8Gi", "pods": "110"}},
     }
-    return NodeGroup(**{"name": name, "least": 0, "most": 5, "size": 0, "template": template, **more})
+    return replace(NodeGroup(name=name, least=0, most=5, size=0, template=template), **more)
 
 
 class Groups:
@@ -78,7 +79,7 @@ async def autoscaled(*groups: NodeGroup, boot: bool = False) -> AsyncGenerator[t
         await server.system.patch(NODES, "hollow-0", {"spec": {"taints": [{"key": "plane", "effect": "NoSchedule"}]}})
         cloud, informers = Groups(server, groups), InformerFactory(server.system, server.world)
         scaler = Autoscaler(cloud, WhatIf(informers), server.world)
-        loop = ControllerLoop(scaler, server.system, informers, server.world)
+        loop = ControllerLoop(scaler, await client_of(server, scaler.name), informers, server.world)
         informers.start()
         try:
             for each in groups if boot else ():

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Any
 
 import pytest
@@ -56,7 +57,7 @@ def done(its_node: Obj, machines: int = 1, size: int = 1, least: int = 0, now: f
     cloud = NodeGroup(name="g", least=least, most=9, size=size, machines=[f"m{n + 1}" for n in range(machines)])
     group = group_of(cloud, {"m1": its_node}, Past(coming=size - 1), now, NOW)
     said: list[Any] = []
-    for each in decide(Observed(**{"moment": NOW, "age": 0, "groups": [group], **more}), now).actions:
+    for each in decide(replace(Observed(moment=NOW, age=0, groups=[group]), **more), now).actions:
         if isinstance(each, Run) and each.name not in ("remember", "rest"):
             said.append((each.name, *each.arguments))
         elif isinstance(each, RecordEvent | Evict):

@@ -37,6 +37,15 @@ ACTIONS: dict[str, tuple[str, ...]] = {
         AttachLoadBalancerToSubnets DetachLoadBalancerFromSubnets
         CreateLoadBalancerPolicy SetLoadBalancerPoliciesForBackendServer""",
     ),
+    "ApplicationLoadBalancers": _actions(
+        "elasticloadbalancing", "DescribeRules CreateRule ModifyRule DeleteRule SetRulePriorities"
+    ),
+    "NodeGroups": _actions(
+        "autoscaling",
+        """DescribeAutoScalingGroups DescribeScalingActivities DescribeLaunchConfigurations
+        SetDesiredCapacity TerminateInstanceInAutoScalingGroup""",
+    )
+    + _actions("ec2", "DescribeInstanceTypes DescribeLaunchTemplateVersions"),
 }
 """The name of a statement -> what it allows."""
 SERVICE_LINKED_ROLE: Obj = {

@@ -80,6 +80,14 @@ RULES = {
     ],
 }
 """Cluster roles for what a node does besides being a kubelet, and for the add-ons."""
+AWS_RULES = {
+    "node-group-controller": [
+        _rule("", "nodes", "patch"),
+        _rule("", "pods/eviction", "create"),
+        _rule("", "events", "create patch"),
+    ],
+}
+"""What the controllers of a cluster on AWS may write, by their service accounts in kube-system."""
 BINDINGS = {
     ADMINISTRATORS: ("cluster-admin", "Group", ADMINISTRATORS),
     "navarch:apiserver-kubelet-client": ("system:kubelet-api-admin", "User", KUBELET_CLIENT),
@@ -115,6 +123,11 @@ def kept(spec: ClusterSpec) -> Iterator[tuple[Resource, Obj]]:
         yield CLUSTER_ROLES, {"metadata": {"name": name}, "rules": rules}
     for name, (role, kind, who) in BINDINGS.items():
         binding = {"roleRef": _reference("ClusterRole", role), "subjects": [_reference(kind, who)]}
+        yield CLUSTER_ROLE_BINDINGS, {"metadata": {"name": name}, **binding}
+    for account, rules in AWS_RULES.items() if spec.aws else ():
+        name, subject = f"navarch:{account}", {"kind": "ServiceAccount", "name": account, "namespace": "kube-system"}
+        yield CLUSTER_ROLES, {"metadata": {"name": name}, "rules": rules}
+        binding = {"roleRef": _reference("ClusterRole", name), "subjects": [subject]}
         yield CLUSTER_ROLE_BINDINGS, {"metadata": {"name": name}, **binding}
     metadata = {"name": NODE_CONFIG, "namespace": CONFIG_MAP.namespace}
     names = [CONFIG_MAP.name, corefile.NAME, planes.CONFIG_MAP.name, DENY_LIST.name, ROOT_CA.name]

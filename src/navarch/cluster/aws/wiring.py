@@ -11,6 +11,7 @@ from navarch.client.interface import Client
 from navarch.cloud.aws import provider
 from navarch.cloud.aws.api import AwsApi
 from navarch.cloud.aws.controllers import Context
+from navarch.cluster.aws.joined import ALL_CONTROLLERS
 from navarch.cluster.config import ClusterConfig
 from navarch.controllers.registry import Running
 from navarch.machinery.clock import World
@@ -38,7 +39,9 @@ async def run(
     api = AwsApi(config.spec.aws, credentials_file(config.layout.state), world=world)
     try:
         metrics.include(api.metrics)
-        loops = provider.loops(Context(api, running.informers, world), config.spec.pod_cidrs, client_for)
+        loops = provider.loops(
+            Context(api, running.informers, world), config.spec.pod_cidrs, client_for, ALL_CONTROLLERS
+        )
         running.loops.update({loop.name: loop for loop in loops})
         await asyncio.gather(*(loop.start() for loop in loops))
         await asyncio.Event().wait()
