@@ -31,7 +31,7 @@ class Autoscaler:
     event_source = "cluster-autoscaler"
 
     def __init__(self, cloud: NodeGroups, scheduler: trials.Scheduler, world: World) -> None:
-        self.watches = (
+        self.watches: Sequence[Watch] = (
             Watch(PODS, _pod_keys, {_PLACE: _place}),
             Watch(NODES, _node_keys),
             Watch(DAEMON_SETS, lambda old, new, caches: ()),
