@@ -29,7 +29,7 @@ class Call:
     """As AWS names it: `DescribeTargetHealth`."""
     region: str
     params: Obj
-    """As the caller gave them to boto3."""
+    """Named and typed as in boto3, but as they were sent: what boto3 encodes by itself, such as UserData, stays encoded."""
     request: Request
     caller: str = ""
     """The ARN of who has signed it, once it is admitted."""
@@ -95,4 +95,6 @@ class Part:
         """Works in the background until it is cancelled. It starts again when it fails."""
 
     def remove(self, keep_data: bool) -> None:
-        """Takes off the machine what it has left there. Called by `navarch down`, when the box has ended: there is no moto."""
+        """Takes off the machine what it has left there. Called by `navarch down`, when the box has ended: there is no moto.
+
+        `down` holds the machine's lock (`state.locked`) meanwhile."""

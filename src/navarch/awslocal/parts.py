@@ -3,5 +3,6 @@
 from __future__ import annotations
 
 from navarch.awslocal.interface import Part
+from navarch.awslocal.limits import Limits
 
-PARTS: tuple[type[Part], ...] = ()
+PARTS: tuple[type[Part], ...] = (Limits,)

@@ -39,6 +39,7 @@ SECTIONS = {
         "token": "Print the line with which another machine joins.",
         "join": "Make this machine a node of a cluster elsewhere.",
         "node": "Empty a node, or take it out of the cluster.",
+        "aws": "Work with AWS, or with the box that stands for it.",
     },
     "Without a cluster": {
         "simulate": "Try things out: scheduling, and a control plane while things go wrong.",
@@ -57,7 +58,7 @@ SECTIONS = {
     },
 }
 """Commands as help shows them: name -> line."""
-INTERNAL = ("agent", "balancer", "controlplane", "forked", "supervise")
+INTERNAL = ("agent", "balancer", "box", "controlplane", "forked", "supervise")
 """What `up` and `fork` start."""
 COMMANDS = (*(name for section in SECTIONS.values() for name in section), *INTERNAL)
 """The module is cli/<name with '-' as '_'>.py, and has a click command `command`."""

@@ -27,6 +27,7 @@ def command(name: str, state_root: Path, run_root: Path, output: str) -> None:
 
     from navarch.cluster import etcd_members, lifecycle, plane_machines, state
     from navarch.cluster.adminapi import AdminApi
+    from navarch.cluster.aws import box
 
     try:
         nodes = nodes_here(name, state_root, run_root)
@@ -42,6 +43,7 @@ def command(name: str, state_root: Path, run_root: Path, output: str) -> None:
                 parts |= etcd_members.status(config)
             if config and config.is_balanced:
                 parts |= plane_machines.status(config)
+            parts |= box.status(config) if config else {}
         except FileNotFoundError:  # an `up` was interrupted before it made certificates, or the node was removed
             removed = "not this machine's any more; `navarch down` clears what is left"
             parts["API server"] = "not there yet; `navarch up` goes on" if config else removed

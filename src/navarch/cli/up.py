@@ -24,6 +24,7 @@ from navarch.cli.common import (
 )
 from navarch.cli.parameters import BindAddress, ClusterStore, LoadBalancerPool, Ranges
 from navarch.cluster import state
+from navarch.cluster.config import AWS, AWS_LOCAL
 from navarch.cluster.options import FAMILIES, Options
 from navarch.node.layout import MAX_PLANES
 
@@ -74,6 +75,12 @@ from navarch.node.layout import MAX_PLANES
     help="Free addresses of your network for Services of type LoadBalancer, as CIDR or FIRST-LAST; `off` leaves such "
     "Services to others. [default: a private range, and this machine's address]",
 )
+@click.option(
+    "--cloud",
+    type=click.Choice([AWS, AWS_LOCAL]),
+    help="Load balancers, volumes and roles come from AWS, or from a box on this machine that stands for it. [default: none]",
+)
+@click.option("--aws-region", metavar="REGION", help="With --cloud. [default: AWS_REGION; in the box, else us-east-1]")
 @click.option("--encrypted/--no-encrypted", help="Encrypt the pod network between nodes, with WireGuard.")
 @click.option("--hardened/--no-hardened", help="Follow the CIS benchmark: Pod Security `baseline`, seccomp, and more.")
 @machine_options
@@ -96,6 +103,7 @@ def command(
     navarch up --nodes 3             with three nodes; a running cluster gets the missing ones
     navarch up --control-planes 3    three API servers and members of etcd, at one address
     navarch up --name two            another beside it: own ports, ranges and context
+    navarch up --cloud aws-local     with AWS in a box, which needs no account
     navarch up --api-port 7000       a running cluster moves there
 
     What the machine lacks is said before anything starts. A cluster that runs already is left as it is, except for the
@@ -118,10 +126,13 @@ def command(
             join.start(node, Progress(say))
             say(f"Node {node.name} of {node.server} is up.")
             return
-        spec = lifecycle.ensure(place, Options(**given), Progress(say), retain).spec
+        config = lifecycle.ensure(place, Options(**given), Progress(say), retain)
+    spec = config.spec
     say(
         f"Cluster {place.name} is up: pods {' and '.join(spec.pod_cidrs)}, services {' and '.join(spec.service_cidrs)}."
     )
+    if config.has_box:
+        say(f'To let `aws` and boto3 use the box: eval "$({command_for("aws env", place.name)})"')
     say(f"Try: kubectl get nodes (or navarch kubectl get nodes); {command_for('down', place.name)} takes it away.")
 
 

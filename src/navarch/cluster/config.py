@@ -22,6 +22,7 @@ if TYPE_CHECKING:
 
 LOOPBACK = "127.0.0.1"
 EMBEDDED, OWN_ETCD = "embedded", "etcd"
+AWS, AWS_LOCAL = "aws", "aws-local"
 NODE_PORT_RANGE = 30000, 32767
 """First and last node port, upstream's in every cluster: manifests name them."""
 SHARE = 268
@@ -52,6 +53,9 @@ class ClusterConfig:
     history_seconds: float = DEFAULT_SECONDS
     history_megabytes: int = DEFAULT_MEGABYTES
     """The budget of the log of changes."""
+
+    cloud: str = ""
+    """As `up --cloud` says it. With AWS_LOCAL, this machine runs the box that `spec.aws` names."""
 
     store: str = EMBEDDED
     """That, OWN_ETCD, or the address of somebody else's etcd."""
@@ -85,6 +89,10 @@ class ClusterConfig:
     def is_isolated(self) -> bool:
         """Whether it is a restored copy of which only the API servers run."""
         return is_isolated(self.layout.state)
+
+    @property
+    def has_box(self) -> bool:
+        return self.cloud == AWS_LOCAL
 
     @property
     def database(self) -> Path:

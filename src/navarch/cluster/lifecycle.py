@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import subprocess
 import time
 from collections.abc import Callable, Generator, Sequence
 from concurrent.futures import ThreadPoolExecutor
@@ -22,6 +23,7 @@ from navarch.cluster import (
     store_choice,
 )
 from navarch.cluster.adminapi import AdminApi, hindrance_of
+from navarch.cluster.aws import box
 from navarch.cluster.config import EMBEDDED, LOOPBACK, OWN_ETCD, ClusterConfig
 from navarch.cluster.errors import ClusterError
 from navarch.cluster.forks import lifecycle as forks
@@ -138,10 +140,13 @@ def up(config: ClusterConfig, progress: Progress, through: Sequence[str] = ()) -
     for number, member in zip(config.planes, processes.MEMBERS if config.has_own_etcd else (), strict=False):
         own = layout.plane(number)
         _judge_ports(layout, member, {"etcd": own.etcd, "etcd's peers": own.etcd_peer}, LOOPBACK)
+    if config.has_box:
+        _judge_ports(layout, processes.BOX, {"box": config.spec.box_port}, LOOPBACK)
     if not config.is_isolated:
         prepare_machine(layout, progress)
     with progress.step("certificates and configuration"):
         pki.ensure(config)
+        box.ensure_keys(config)
         for node in nodes:
             configure(node)
         etcd_members.resume(config)
@@ -168,6 +173,11 @@ def up(config: ClusterConfig, progress: Progress, through: Sequence[str] = ()) -
 
 def _complete_nodes(config: ClusterConfig, progress: Progress) -> None:
     api = AdminApi.of(config)
+    if config.has_box:
+        with progress.step("AWS in a box ready") as step:
+            wait_until_ready(
+                lambda: "" if box.is_ready(config) else "the box to answer", config.layout, step, processes.BOX
+            )
     wait_for_nodes(config.nodes, api, progress)
     with contextlib.suppress(OSError):  # it only fills the column ROLES
         api.request("PATCH", f"/api/v1/nodes/{config.node_name}", {"metadata": {"labels": {CONTROL_PLANE_ROLE: ""}}})
@@ -289,6 +299,8 @@ def down(place: MachineLayout, progress: Progress, keep_data: bool = False) -> b
             forks.remove(fork)
         list(threads.map(processes.stop_all, (node.layout for node in nodes[1:])))
         processes.stop_all(nodes[0].layout)
+    if config and config.has_box:
+        _empty_box(config.layout, progress, keep_data)
     with progress.step("network, cgroups and files removed", "images and volumes to be deleted"):
         listen_address.release_address(nodes[0].spec)
         if config:
@@ -299,6 +311,15 @@ def down(place: MachineLayout, progress: Progress, keep_data: bool = False) -> b
         for node in reversed(nodes):
             remove_stopped(node, keep_data)
     return True
+
+
+def _empty_box(layout: MachineLayout, progress: Progress, keep_data: bool) -> None:
+    """Has the parts of a box that has ended take away what they have made. What fails there does not keep the cluster."""
+    with progress.step("what the box has made removed", "the box's clusters to end") as step:
+        command = processes.navarch_command(layout, processes.BOX, "--remove", *(["--keep-data"] if keep_data else []))
+        done = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False)
+        if done.returncode:
+            step.notes.append(f"but not all of it: {' '.join(done.stderr.splitlines()[-1:])}")
 
 
 def remove_stopped(node: NodeConfig, keep_data: bool = False) -> None:

@@ -34,6 +34,7 @@ class _ReservedPorts:
             *layout.node_ports.values(),
             *layout.control_ports.values(),
             *layout.plane_ports,
+            config.spec.box_port,
             *range(first, last + 1),
         }
         self._all, self._read_at, self._world = self._own, -math.inf, world

@@ -3,20 +3,26 @@
 from __future__ import annotations
 
 import itertools
+import os
+import re
 from collections.abc import Sequence
 from dataclasses import dataclass, fields, replace
+from importlib.util import find_spec
 from pathlib import Path
 from typing import Any
 
+from navarch.cloud.aws.spec import AwsSpec
 from navarch.cloud.nocloud.pool import Pool
 from navarch.cluster import ranges, state
 from navarch.cluster.config import EMBEDDED, OWN_ETCD, ClusterConfig
 from navarch.cluster.errors import ClusterError
 from navarch.host import hostname, ports
 from navarch.host.platform import program
+from navarch.machinery.go_text import host_port
 from navarch.node.layout import MachineLayout
 
 FIRST_API_PORT = 6443
+BOX_REGION = "us-east-1"
 FAMILIES = {"ipv4": (4,), "ipv6": (6,), "dual": (4, 6)}
 
 
@@ -24,7 +30,7 @@ FAMILIES = {"ipv4": (4,), "ipv6": (6,), "dual": (4, 6)}
 class Options:
     """The options of `navarch up`.
 
-    None keeps a setting, or takes the default in a new cluster. But for the last three, each sets the field of its name in the
+    None keeps a setting, or takes the default in a new cluster. But for the last four, each sets the field of its name in the
     configuration, its spec or its layout."""
 
     api_port: int | None = None
@@ -47,6 +53,8 @@ class Options:
     resolv_conf: Path | None = None
     cgroup_driver: str | None = None
     envoy: str | None = None
+    cloud: str | None = None
+    aws_region: str | None = None
     ip_family: str | None = None
     nodes: int | None = None
     old_store_is_gone: bool = False
@@ -62,11 +70,30 @@ def created(place: MachineLayout, options: Options = Options()) -> ClusterConfig
         config.spec, pod_cidrs=chosen.pods, service_cidrs=chosen.services, load_balancer_cidrs=chosen.load_balancers
     )
     config = replace(config, spec=spec, link_cidrs=chosen.link)
+    config = _in_cloud(config, options.aws_region)
     _judge_pool(config)
     if options.api_port is None:
         return balanced(replace(config, api_port=_free_port(FIRST_API_PORT + layout.index, config.bind_address)))
     _judge_port(config)
     return balanced(config)
+
+
+def _in_cloud(config: ClusterConfig, region: str | None) -> ClusterConfig:
+    """Returns a new cluster's configuration with its place in AWS, where it is to have one."""
+    if not config.cloud:
+        if region:
+            raise ClusterError("--aws-region: give --cloud aws or --cloud aws-local with it")
+        return config
+    if not find_spec("moto" if config.has_box else "botocore"):
+        raise ClusterError(f"--cloud {config.cloud} needs more packages: pip install 'navarch[{config.cloud}]'")
+    region = region or os.environ.get("AWS_REGION") or os.environ.get("AWS_DEFAULT_REGION")
+    if not (region := region or (BOX_REGION if config.has_box else "")):
+        raise ClusterError("--cloud aws: which region? Give --aws-region, or set AWS_REGION")
+    if not re.fullmatch(r"[a-z]+(-[a-z]+)+-\d+", region):
+        raise ClusterError(f"--aws-region: {region!r} is no name of a region, such as {BOX_REGION}")
+    endpoint = f"http://{host_port(config.api_address, config.layout.box_port)}" if config.has_box else ""
+    aws = AwsSpec(region=region, cluster=config.name, endpoint=endpoint)
+    return replace(config, spec=replace(config.spec, aws=aws))
 
 
 def balanced(config: ClusterConfig) -> ClusterConfig:
@@ -83,6 +110,8 @@ def changed(config: ClusterConfig, options: Options) -> ClusterConfig:
         ("--pod-cidr", options.pod_cidrs or (), spec.pod_cidrs),
         ("--service-cidr", options.service_cidrs or (), spec.service_cidrs),
         ("--ip-family", [options.ip_family], [ip_family]),
+        ("--cloud", [options.cloud], [config.cloud or "no cloud"]),
+        ("--aws-region", [options.aws_region], [spec.aws.region if spec.aws else "no cloud"]),
         ("--cgroup-driver", [options.cgroup_driver], [config.layout.cgroup_driver]),
     )
     for option, wanted, now in fixed:

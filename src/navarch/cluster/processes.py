@@ -10,6 +10,7 @@ import subprocess
 import sys
 from collections.abc import Mapping
 from pathlib import Path
+from urllib.parse import urlsplit
 
 from navarch.cluster import data_format, state, systemd
 from navarch.host.platform import SEARCH_PATH, hybrid_cgroup_mount, program
@@ -22,7 +23,7 @@ from navarch.node.layout import MAX_PLANES, MachineLayout
 from navarch.node.spec import ClusterSpec
 
 CONTAINERD, CONTROL_PLANE, NODE, SUPERVISOR = "containerd", "control-plane", "node", "supervisor"
-ETCD, BALANCER = "etcd", "balancer"
+ETCD, BALANCER, BOX = "etcd", "balancer", "box"
 MOVER = "store-mover"
 """The command that moves the cluster to another store. While it does, no control plane is started."""
 CONFIGURED = "configured"
@@ -53,7 +54,8 @@ def parts_of(layout: MachineLayout) -> tuple[str, ...]:
     balancer = [BALANCER] if kept and kept.spec.balancer_port and not layout.is_local_node else []
     planes = config.control_planes if config and not process(layout, MOVER) else 0
     control = *members, *balancer, *PLANES[:planes]
-    return control if data_format.is_isolated(layout.state_root / layout.name) else (CONTAINERD, *control, NODE)
+    box = [BOX] if config and config.has_box else []
+    return control if data_format.is_isolated(layout.state_root / layout.name) else (CONTAINERD, *box, *control, NODE)
 
 
 def child(node: NodeConfig, name: str) -> Child:
@@ -62,13 +64,17 @@ def child(node: NodeConfig, name: str) -> Child:
         command = [ETCD, "--config-file", str(etcd_file(layout, name))]
     elif name in PLANES:
         command = navarch_command(layout, "controlplane", "--plane", str(PLANES.index(name) + 1))
-    elif name == BALANCER:
-        command = navarch_command(layout, "balancer")
+    elif name in (BALANCER, BOX):
+        command = navarch_command(layout, name)
     elif name == CONTAINERD:
         command = runtime.containerd_command(layout)
     else:
         command = navarch_command(layout, "agent")
-    urgent = name not in (CONTAINERD, NODE)  # or the start of many containers keeps a leader from renewing its Lease
+    urgent = name not in (
+        CONTAINERD,
+        NODE,
+        BOX,
+    )  # or the start of many containers keeps a leader from renewing its Lease
     return Child(name, command, layout.run, layout.logs, environment_of(node.spec, os.environ), urgent)
 
 
@@ -82,8 +88,12 @@ def environment_of(spec: ClusterSpec, given: Mapping[str, str]) -> dict[str, str
     """Returns what the cluster's processes get: proxies are for what is outside, and never for the cluster's own addresses."""
     kept = {name: value for name, value in given.items() if not PERSONAL.fullmatch(name)}
     kept |= {"PATH": SEARCH_PATH, "HOME": given.get("HOME") or "/root", "LC_ALL": "C.UTF-8"}
+    box = [urlsplit(spec.aws.endpoint).hostname or ""] if spec.aws and spec.aws.endpoint else []
+    if box:  # a key for the real AWS is of no use there, and no metadata service is to be asked
+        kept = {name: value for name, value in kept.items() if not name.startswith("AWS_")}
+        kept["AWS_EC2_METADATA_DISABLED"] = "true"
     if any(name.lower() in ("http_proxy", "https_proxy", "all_proxy") for name in kept):
-        own = [*spec.cidrs, "localhost", "127.0.0.1", ".svc", f".{spec.dns_domain}"]
+        own = [*spec.cidrs, *box, "localhost", "127.0.0.1", ".svc", f".{spec.dns_domain}"]
         exempt = [part for name in ("NO_PROXY", "no_proxy") for part in kept.get(name, "").split(",") if part]
         kept["NO_PROXY"] = kept["no_proxy"] = ",".join(dict.fromkeys([*exempt, *own]))
     return kept
@@ -194,7 +204,7 @@ def stop_all(layout: MachineLayout) -> None:
     from navarch.node import shims, teardown  # lazily: a supervisor stays small
 
     systemd.remove(layout)
-    for name in (SUPERVISOR, NODE, *PLANES, BALANCER, *MEMBERS, CONTAINERD):
+    for name in (SUPERVISOR, NODE, *PLANES, BALANCER, *MEMBERS, BOX, CONTAINERD):
         if found := process(layout, name):
             found.stop(40.0 if name == SUPERVISOR else 10.0)
     teardown.kill_containers(layout)

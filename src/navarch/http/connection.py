@@ -280,11 +280,11 @@ class HttpConnection(asyncio.Protocol):
         elif response.stream is not None:
             self._begin_stream(request, response, keep)
         else:
-            body = response.body
-            size = len(body) if isinstance(body, bytes) else sum(map(len, body))
-            if size >= SLICE and "gzip" in request.headers.get("accept-encoding", "") and request.method != "HEAD":
-                task = self._answer_compressed(request, response, keep)
-                self._task = asyncio.get_running_loop().create_task(task)
+            size = len(body) if isinstance(body := response.body, bytes) else sum(map(len, body))
+            if request.method == "HEAD":
+                size = response.length or size
+            elif size >= SLICE and response.compress and "gzip" in request.headers.get("accept-encoding", ""):
+                self._task = asyncio.create_task(self._answer_compressed(request, response, keep))
                 return
             self._send_whole(request, response, body, size, keep)
 

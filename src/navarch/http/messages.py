@@ -107,6 +107,10 @@ class Response:
     stream: Callable[[StreamWriter], Callable[[], None] | None] | None = None
     """Called once headers are out; returns what to call when the peer has gone (or None)."""
     upgrade: Callable[[Tunnel], Awaitable[None]] | None = None
+    length: int | None = None
+    """In an answer to HEAD without a body, the length that the body would have."""
+    compress: bool = True
+    """Whether a large body may be compressed on its way."""
 
 
 Handler: TypeAlias = "Callable[[Any], Response | Awaitable[Response]]"

@@ -203,7 +203,10 @@ class Node:
             hardening.close_files(layout)
         await self._network.guard()
         self._tasks.append(asyncio.create_task(self._follow_address()))
-        await asyncio.to_thread(firewall.let_cluster_through, layout, self._config.api_port, self._config.network())
+        config = self._config
+        await asyncio.to_thread(
+            firewall.let_cluster_through, layout, config.api_port, config.network(), config.spec.box_port
+        )
         api = asyncio.create_task(self._wait_for_api())
         self._tasks.append(api)
         await asyncio.gather(self._start_runtime(), api, self._serve_dns_if_late(api))

@@ -33,12 +33,15 @@ def openings(layout: MachineLayout, api_port: int, network: NetworkConfig, pods:
         yield "INPUT", f"{source} -p {'icmp' if pods.version == 4 else 'icmpv6'}"
 
 
-def let_cluster_through(layout: MachineLayout, api_port: int, network: NetworkConfig) -> None:
-    """Puts the openings in front of the chains that drop; harmless when done twice."""
+def let_cluster_through(layout: MachineLayout, api_port: int, network: NetworkConfig, box_port: int = 0) -> None:
+    """Puts the openings in front of the chains that drop; harmless when done twice.
+
+    AWS in a box, at `box_port`, is there for the pods and local nodes of all clusters on the machine."""
+    box = [("INPUT", f"-i nv+ -p tcp --dport {box_port}")] if box_port else []
     for pods in network.pod_ranges:
         program = PROGRAMS[pods.version]
         shown = _rules(program)
-        for chain, match in openings(layout, api_port, network, pods):
+        for chain, match in (*openings(layout, api_port, network, pods), *box):
             rule = [chain, *match.split(), "-m", "comment", "--comment", layout.table, "-j", "ACCEPT"]
             if f"-P {chain} DROP" in shown and _run(program, ["-C", *rule]).returncode:
                 _run(program, ["-I", *rule])

@@ -87,6 +87,11 @@ class MachineLayout:
         return self.port(9153)
 
     @property
+    def box_port(self) -> int:
+        """The port of AWS in a box, where the cluster has one."""
+        return self.port(4566)
+
+    @property
     def node_ports(self) -> Mapping[str, int]:
         """The node's own ports, by what listens there."""
         return {

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import ipaddress
 from dataclasses import dataclass
+from urllib.parse import urlsplit
 
 from navarch.cloud.aws.spec import AwsSpec
 from navarch.cloud.nocloud.pool import Pool
@@ -64,6 +65,11 @@ class ClusterSpec:
     def api_address(self) -> str:
         """The address at which pods and local nodes reach the API server: the last of the pod range."""
         return str(ipaddress.ip_network(self.pod_cidrs[0])[-2])
+
+    @property
+    def box_port(self) -> int:
+        """The port of the box that stands for AWS; 0 where there is none."""
+        return (self.aws and urlsplit(self.aws.endpoint).port) or 0
 
     @property
     def dns_ip(self) -> str:

@@ -5,12 +5,12 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections.abc import Callable
-from pathlib import Path
 
 from navarch.client.interface import Client
 from navarch.cloud.aws import provider
 from navarch.cloud.aws.api import AwsApi
 from navarch.cloud.aws.controllers import Context
+from navarch.cluster.aws.box import credentials_file
 from navarch.cluster.aws.joined import ALL_CONTROLLERS
 from navarch.cluster.config import ClusterConfig
 from navarch.controllers.registry import Running
@@ -18,11 +18,6 @@ from navarch.machinery.clock import World
 from navarch.machinery.metrics import Metrics
 
 log = logging.getLogger(__name__)
-
-
-def credentials_file(state: Path) -> Path:
-    """Where a cluster's own key is kept, if it has one."""
-    return state / "aws" / "credentials"
 
 
 async def run(
