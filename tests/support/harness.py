@@ -134,7 +134,7 @@ class Cluster:
     ) -> subprocess.CompletedProcess[str]:
         command, *rest = words
         return run(
-            str(BIN / "navarch"), command, *([rest.pop(0)] if command in ("backup", "image", "node", "token", "upgrade") else []),
+            str(BIN / "navarch"), command, *([rest.pop(0)] if command in ("aws", "backup", "image", "node", "token", "upgrade") else []),
             "--name", self.name, *self.places, *rest, check=check, timeout=timeout, env=self.environment, umask=umask,
         )  # fmt: skip
 

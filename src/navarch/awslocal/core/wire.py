@@ -34,8 +34,17 @@ from navarch.machinery.types import Obj
 
 MAX_CALL_BYTES = 16 << 20
 """The body of a call, but for an object of S3: as much as DynamoDB takes."""
-_EVERYWHERE = {"cors", "encryption", "lifecycle", "ownershipControls", "policy", "publicAccessBlock", "replication"}
-_EVERYWHERE |= {"tagging", "website"}
+_EVERYWHERE = {
+    "cors",
+    "encryption",
+    "lifecycle",
+    "ownershipControls",
+    "policy",
+    "publicAccessBlock",
+    "replication",
+    "tagging",
+    "website",
+}
 _READ_AND_SET = {"accelerate", "acl", "inventory", "logging", "notification", "object-lock", "versioning", *_EVERYWHERE}
 S3_SUBRESOURCES = {
     ("GET", False): {"list-type", "location", "policyStatus", "uploads", "versions", *_READ_AND_SET},
@@ -118,7 +127,7 @@ def _plain(service: str, request: Request, endpoint: str) -> Any:
             raise AwsError("RequestEntityTooLarge", f"A call may have {MAX_CALL_BYTES} bytes.", 413)
         if body.lstrip()[:1] == b"{":  # moto also reads JSON as if it were a form
             body = body.replace(b"&", rb"\u0026").replace(b"=", rb"\u003d")
-    if get_service_model(service).protocol.startswith("rest"):
+    if str(get_service_model(service).protocol).startswith("rest"):
         return _RestRequest.from_primitives(request.method, f"{endpoint}{path}?{query}", headers, body)
     path = path if "smithy-protocol" in headers else "/"
     return MotoRequest.from_primitives(request.method, f"{endpoint}{path}?{'' if body else query}", headers, body)
@@ -189,7 +198,7 @@ def refusal(service: str, request: Request, error: AwsError) -> Answer:
         service = "ssm" if is_json else "ec2" if "/ec2/" in request.headers.get("authorization", "") else "sts"
     model = get_service_model(service)
     asked = "smithy-rpc-v2-cbor" if "cbor" in media else "json" if "json" in media else "query"
-    protocol = asked if asked in model.metadata.get("protocols", ()) else model.protocol
+    protocol = asked if asked in model.metadata.get("protocols", ()) else str(model.protocol)
     answer = _serialized(OperationModel({"name": "Unknown"}, model), protocol, error)
     return answer if error.status == 400 else answer._replace(status=error.status)
 
@@ -215,7 +224,7 @@ def request_of(prepared: Any, like: Request | None = None) -> Request:
     }
     if like and "authorization" in like.headers:
         headers["authorization"] = like.headers["authorization"]
-    body = prepared.body or b""
+    body: Any = prepared.body or b""
     body = body.read() if hasattr(body, "read") else body
     connection: Any = None
     return Request(prepared.method, path, query, headers, body.encode() if isinstance(body, str) else body, connection)
