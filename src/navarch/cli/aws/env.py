@@ -13,7 +13,7 @@ from navarch.cluster import state
 @click.command("env")
 @cluster_options
 def command(name: str, state_root: Path, run_root: Path) -> None:
-    """Print the variables with which `aws` and the SDKs use the box, as its administrator.
+    """Print the variables that lead `aws` and the SDKs to the box.
 
     \b
     eval "$(navarch aws env)"        for this shell
