@@ -13,6 +13,7 @@ from navarch.history.config import DEFAULT_MEGABYTES, DEFAULT_SECONDS
 from navarch.host.ports import ANY
 from navarch.machinery.go_text import host_port
 from navarch.node.config import NodeConfig
+from navarch.node.launch import Launch
 from navarch.node.layout import MachineLayout, PlanePorts
 from navarch.node.spec import ClusterSpec
 from navarch.store.etcd.address import EtcdAddress
@@ -73,6 +74,8 @@ class ClusterConfig:
     """The numbers of further nodes on this machine."""
     link_cidrs: tuple[str, ...] = ("10.200.0.0/24",)
     """The ranges of the link to them. Each node has the address of its number there."""
+    launches: tuple[Launch, ...] = ()
+    """What the nodes were told that EKS in the box has made."""
 
     def __post_init__(self) -> None:
         releases.named(self.kubernetes_version)
@@ -178,18 +181,30 @@ class ClusterConfig:
             layout=self.layout,
             node_ips=self.node_ips,
             link_cidrs=self.link_cidrs if self.local_nodes else (),
+            launch=self.launch(1),
         )
         return [first, *map(self.local_node, self.local_nodes)]
 
     def local_node(self, number: int) -> NodeConfig:
-        layout = replace(self.layout, number=number)
+        layout, launch = replace(self.layout, number=number), self.launch(number)
         return NodeConfig(
-            name=f"{self.node_name[:48].rstrip('-.')}-{number}",
+            name=(launch and launch.name) or f"{self.node_name[:48].rstrip('-.')}-{number}",
             server=url(self.api_address, self.api_port),
             spec=self.spec,
             layout=replace(layout, resolv_conf=layout.state / "resolv.conf"),
             node_ips=self.link_addresses(number),
             behind=self.node_name,
+            launch=launch,
+        )
+
+    def launch(self, number: int) -> Launch | None:
+        return next((each for each in self.launches if each.number == number), None)
+
+    def without_node(self, number: int) -> ClusterConfig:
+        return replace(
+            self,
+            local_nodes=tuple(each for each in self.local_nodes if each != number),
+            launches=tuple(each for each in self.launches if each.number != number),
         )
 
     def link_addresses(self, number: int) -> tuple[str, ...]:

@@ -5,7 +5,6 @@ from __future__ import annotations
 import time
 import urllib.error
 from collections.abc import Iterable
-from dataclasses import replace
 
 from navarch.api import objects
 from navarch.api.well_known import MIRROR, VOLUME_NODE
@@ -115,7 +114,7 @@ def remove(config: ClusterConfig, name: str, force: bool, seconds: float, progre
         if local:
             processes.stop_all(local.layout)
             lifecycle.remove_stopped(local)
-            state.save(replace(config, local_nodes=tuple(n for n in config.local_nodes if n != local.layout.number)))
+            state.save(config.without_node(local.layout.number))
         elif ready:
             _dismiss(api, path)
         if config.peer_address and not local:

@@ -131,6 +131,16 @@ def removed_on_failure(place: MachineLayout, retain: bool) -> Generator[None]:
 
 
 def up(config: ClusterConfig, progress: Progress, through: Sequence[str] = ()) -> None:
+    """Starts the cluster, and puts its context into the user's kubeconfig."""
+    start(config, progress, through)
+    with progress.step("kubeconfig") as step:
+        admin = pki.admin_kubeconfig(config)
+        path = kubeconfig.add_to_user_file(config, admin)
+        kubeconfig.remember_copy(config, path, admin)
+        step.notes.append(f"context {kubeconfig.context_name(config)} in {path}")
+
+
+def start(config: ClusterConfig, progress: Progress, through: Sequence[str] = ()) -> None:
     """Brings the cluster up, or what is missing of it; changes nothing of one that runs.
 
     `through` are the members of etcd by which a machine joins."""
@@ -164,11 +174,6 @@ def up(config: ClusterConfig, progress: Progress, through: Sequence[str] = ()) -
         _complete_nodes(config, progress)
     if config.has_own_etcd and config.is_balanced:
         _wait_for_alarms_to_end(config, progress)
-    with progress.step("kubeconfig") as step:
-        admin = pki.admin_kubeconfig(config)
-        path = kubeconfig.add_to_user_file(config, admin)
-        kubeconfig.remember_copy(config, path, admin)
-        step.notes.append(f"context {kubeconfig.context_name(config)} in {path}")
 
 
 def _complete_nodes(config: ClusterConfig, progress: Progress) -> None:

@@ -193,7 +193,7 @@ def _with(config: ClusterConfig, options: Options) -> ClusterConfig:
 
 
 def _local_nodes(config: ClusterConfig, wanted: int | None) -> tuple[int, ...]:
-    nodes = config.nodes
+    nodes = [node for node in config.nodes if not (node.behind and node.launch)]  # node groups count their own
     more = (wanted or len(nodes)) - len(nodes)
     if more < 0:
         raise ClusterError(

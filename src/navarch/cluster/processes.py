@@ -28,6 +28,8 @@ MOVER = "store-mover"
 """The command that moves the cluster to another store. While it does, no control plane is started."""
 CONFIGURED = "configured"
 """The file beside the pid files which says that the node was prepared since the machine started."""
+OUTSIDE = 200
+"""The descriptor by which a supervisor holds on to the mount namespace that it was started in."""
 
 
 def navarch_command(layout: MachineLayout, *words: str) -> list[str]:
@@ -102,6 +104,8 @@ def environment_of(spec: ClusterSpec, given: Mapping[str, str]) -> dict[str, str
 def run_supervisor(node: NodeConfig) -> None:
     """The supervisor's own main: in the node's namespaces, until told to stop."""
     os.umask(0o022)
+    with open("/proc/self/ns/mnt", "rb") as outside:
+        os.dup2(outside.fileno(), OUTSIDE, inheritable=False)
     _enter(node)
     prepare_mounts(node.layout)
     supervise(lambda: [child(node, name) for name in parts_of(node.layout)], node.layout.run / f"{SUPERVISOR}.pid")
@@ -120,6 +124,17 @@ def _enter(node: NodeConfig) -> None:
     if not layout.is_local_node:
         node_paths.show_on_machine(layout)
     namespaces.unshare(namespaces.MOUNT)
+
+
+def step_outside(layout: MachineLayout) -> None:
+    """Takes a process of the cluster to where `navarch up` ran, so that what it mounts and starts is the machine's.
+
+    It must have one thread. Raises OSError."""
+    supervisor = process(layout, SUPERVISOR)
+    if supervisor is None:
+        raise ProcessLookupError(f"the supervisor of cluster {layout.name} does not run; `navarch up` starts it")
+    namespaces.enter(Path(f"/proc/{supervisor.pid}/fd/{OUTSIDE}"))
+    os.setpriority(os.PRIO_PROCESS, 0, os.getpriority(os.PRIO_PROCESS, supervisor.pid))
 
 
 def _surviving_shim(layout: MachineLayout) -> Process | None:

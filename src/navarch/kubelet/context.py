@@ -116,6 +116,8 @@ class KubeletConfig:
     provider_id: str = ""
     has_cloud: bool = False
     """A cloud controller manager initializes the node, and adds to its addresses."""
+    size: Mapping[str, int] = field(default_factory=dict[str, int])
+    """`cpus` and `memory`, where the node stands for a machine of another size than this one's."""
     system_reserved: Mapping[str, str] = field(default_factory=dict[str, str])
     kube_reserved: Mapping[str, str] = field(default_factory=dict[str, str])
     """Resource -> what pods may not have of it."""

@@ -68,7 +68,7 @@ class Registration:
 
     async def start(self) -> None:
         """Returns once the node is registered (not necessarily ready). The kubelet's folders are there."""
-        self._constant = machine_info.facts(self._config.root)
+        self._constant = {**machine_info.facts(self._config.root), **self._config.size}
         await self._register()
         self._emit(self.reference(), "Normal", "Starting", "Starting kubelet.")
         loop = asyncio.get_running_loop()

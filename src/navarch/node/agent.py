@@ -38,6 +38,7 @@ from navarch.node import firewall, hardening, preload, renumbering, runtime, shi
 from navarch.node.config import STARTED, NodeConfig
 from navarch.node.gateway import Gateway
 from navarch.node.identity import IdentityFiles
+from navarch.node.launch import Launch
 from navarch.node.layout import MachineLayout
 from navarch.node.membership import MembershipController
 from navarch.node.node_paths import CONTAINER_LOGS, KUBELET, POD_LOGS
@@ -89,7 +90,19 @@ def kubelet_config(node: NodeConfig, node_ips: tuple[str, ...]) -> KubeletConfig
         made = configuration.follow(given, made)
     if (providers := layout.credential_providers / "config.yaml").exists():
         made = replace(made, credential_providers=credential_providers.read(providers, layout.credential_providers))
+    if node.launch:
+        made = _launched(made, node.launch)
     return hardening.hardened(made) if node.spec.hardened else made
+
+
+def _launched(config: KubeletConfig, launch: Launch) -> KubeletConfig:
+    return replace(
+        config,
+        provider_id=launch.provider_id,
+        labels={**config.labels, **dict(launch.labels)},
+        taints=(*config.taints, *(taint.as_object() for taint in launch.taints)),
+        size={"cpus": launch.cpus, "memory": launch.memory} if launch.cpus else {},
+    )
 
 
 class LoadedImages:

@@ -8,6 +8,7 @@ from urllib.parse import urlsplit
 from navarch.host import config_file, hostname
 from navarch.machinery.go_text import host_port
 from navarch.network.config import NetworkConfig
+from navarch.node.launch import Launch
 from navarch.node.layout import MachineLayout
 from navarch.node.spec import ClusterSpec
 
@@ -37,6 +38,7 @@ class NodeConfig:
     """For a local node, the node that its machine is."""
     link_cidrs: tuple[str, ...] = ()
     """For a machine that has local nodes, the ranges of their addresses."""
+    launch: Launch | None = None
 
     @property
     def api_host(self) -> str:
