@@ -5,17 +5,34 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
+from typing import Protocol
 
 from navarch.api.features import NONE as NO_FEATURES
 from navarch.api.features import Features
+from navarch.apiserver.admission.interface import Plugin
 from navarch.apiserver.admission.settings import Settings
 from navarch.apiserver.audit.log import LogFile
 from navarch.apiserver.audit.policy import Policy
+from navarch.apiserver.auth.authenticators import TokenSource
 from navarch.apiserver.auth.configuration import Authentication
+from navarch.apiserver.auth.interface import Authorizer
+from navarch.apiserver.auth.rbac import RbacAuthorizer
+from navarch.apiserver.auth.tokens import Lookup
 from navarch.apiserver.outbound.reverse_proxy import KubeletAccess
 from navarch.apiserver.request import User
 from navarch.history.config import HistoryConfig
+from navarch.machinery.clock import World
 from navarch.store.encryption.configuration import Rules
+
+
+class CloudIdentity(Protocol):
+    """Makes what a cloud adds to a server, where upstream would call its webhooks. It is pickled for other API processes."""
+
+    def token_source(self, lookup: Lookup, world: World) -> TokenSource: ...
+
+    def authorizer(self, rbac: RbacAuthorizer) -> Authorizer: ...
+
+    def admission_plugin(self, lookup: Lookup) -> Plugin: ...
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -45,6 +62,8 @@ class ApiServerConfig:
     """How nodes are reached for logs, exec and the like; None: without a certificate, which real ones refuse."""
     authentication: Authentication = field(default_factory=Authentication)
     """Who else is believed: OpenID Connect issuers, front proxies, a webhook; and what anonymous users may ask."""
+    cloud: CloudIdentity | None = None
+    """Lets the cloud's users in, and gives pods the cloud's roles."""
     always_allow: bool = False
     """Anybody may do anything, as upstream's authorization mode AlwaysAllow has it; for tests."""
     audit: tuple[Policy, LogFile] | None = None

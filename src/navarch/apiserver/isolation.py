@@ -19,6 +19,7 @@ def isolate(config: ApiServerConfig) -> ApiServerConfig:
     return replace(
         config,
         authentication=Authentication(anonymous=config.authentication.anonymous),
+        cloud=None,
         fixed_tokens={},
         kubelets=None,
         proxy_client=None,

@@ -93,8 +93,9 @@ def make_core(store: Store, world: World, config: ApiServerConfig) -> tuple[Core
     scheme = Scheme(config.features.served(kinds()))
     caches = CacheSet(store, scheme.kinds)
     rbac = RbacAuthorizer(caches)
+    of_cloud = [config.cloud.authorizer(rbac)] if config.cloud else []
     usual = UnionAuthorizer(
-        (PrivilegedGroups(MASTERS), NodeAuthorizer(caches), rbac, SelfAuthorizingPaths(HISTORY_PATH))
+        (PrivilegedGroups(MASTERS), NodeAuthorizer(caches), rbac, *of_cloud, SelfAuthorizingPaths(HISTORY_PATH))
     )
     registries: dict[GroupResource, Registry] = {}
     core = Core(
@@ -134,6 +135,7 @@ class ApiServer:
             webhooks=self._webhooks,
             metrics=AdmissionMetrics(self.metrics),
             client=lambda: self.system,
+            of_cloud=config.cloud.admission_plugin(core.lookup) if config.cloud else None,
         )
         core.admission.install([DenyListProtection(core.decide), *standard_plugins(admission)])
         operations = Operations(core.caches, core.admission, core.field_manager)
@@ -307,6 +309,8 @@ class ApiServer:
         found.append(LegacyTokens(self.tokens, lookup, self._token_used, self.world))
         if not config.isolated:  # no key signs them, so a copy of their Secret would do
             found.append(BootstrapTokens(lookup, self.world))
+        if config.cloud:
+            found.append(config.cloud.token_source(lookup, self.world))
         settings = config.authentication
         if settings.issuers:
             from navarch.apiserver.auth.oidc import OidcTokens

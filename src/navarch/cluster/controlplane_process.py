@@ -66,6 +66,10 @@ def server_config(config: ClusterConfig, paths: pki.Paths, number: int = 1) -> A
     )
     files = AccessFiles.at(config.layout.state, config.plane_folder(number) / "logs")
     server = with_front_proxy(files.applied(server), paths)
+    if config.spec.aws:
+        from navarch.cluster.aws.identity.server import with_identity
+
+        server = with_identity(server, config.spec.aws, config.layout.state)
     return hardening.hardened(server, files) if config.spec.hardened else server
 
 

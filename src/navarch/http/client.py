@@ -413,8 +413,8 @@ class Pool:
         return await self._dial(addresses[-1])
 
     def _head(self, method: str, path: str, headers: Headers, body: bytes) -> bytes:
-        lines = [f"{method} {path} HTTP/1.1\r\n", f"Host: {host_port(self.host, self.port)}\r\n"]
-        for name, value in headers.items():
+        lines = [f"{method} {path} HTTP/1.1\r\n"]
+        for name, value in {"Host": host_port(self.host, self.port), **headers}.items():
             lines += [f"{name}: {one}\r\n" for one in ((value,) if isinstance(value, str) else value)]
         if body or method in ("POST", "PUT", "PATCH"):
             lines.append(f"Content-Length: {len(body)}\r\n")

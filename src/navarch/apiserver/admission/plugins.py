@@ -58,6 +58,8 @@ class PluginContext:
     metrics: AdmissionMetrics
     client: Callable[[], Client]
     """The server's own, once it is there."""
+    of_cloud: Plugin | None = None
+    """Runs before the policies and webhooks that users write."""
 
 
 class Entry(NamedTuple):
@@ -218,4 +220,10 @@ def check(settings: Settings) -> None:
 def standard_plugins(context: PluginContext) -> list[Plugin]:
     """Raises BadSettings."""
     check(context.settings)
-    return [entry.make(context) for entry in PLUGINS if context.settings.runs(entry.name, entry.by_default)]
+    plugins: list[Plugin] = []
+    for entry in PLUGINS:
+        if entry.name == "MutatingAdmissionPolicy" and context.of_cloud:
+            plugins.append(context.of_cloud)
+        if context.settings.runs(entry.name, entry.by_default):
+            plugins.append(entry.make(context))
+    return plugins

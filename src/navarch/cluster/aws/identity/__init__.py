@@ -1,0 +1,1 @@
+"""Who is who on AWS: pods get IAM roles, and IAM's users and roles log in."""
