@@ -3,10 +3,18 @@
 from __future__ import annotations
 
 from navarch.awslocal.eks.part import Eks
+from navarch.awslocal.identity.eks_access import EksAccess
+from navarch.awslocal.identity.gate import Gate
+from navarch.awslocal.identity.issuers import Issuers
+from navarch.awslocal.identity.sts import Sts
 from navarch.awslocal.interface import Part
 from navarch.awslocal.limits import Limits
 
 PARTS: tuple[type[Part], ...] = (
+    Gate,  # first: no other part sees a call that it refuses
+    Sts,
+    Issuers,
+    EksAccess,
     Limits,
     Eks,
 )

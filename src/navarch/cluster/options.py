@@ -14,6 +14,7 @@ from typing import Any
 from navarch.cloud.aws.spec import AwsSpec
 from navarch.cloud.nocloud.pool import Pool
 from navarch.cluster import ranges, state
+from navarch.cluster.aws.box import issuer_of
 from navarch.cluster.config import EMBEDDED, OWN_ETCD, ClusterConfig
 from navarch.cluster.errors import ClusterError
 from navarch.host import hostname, ports
@@ -92,7 +93,8 @@ def _in_cloud(config: ClusterConfig, region: str | None) -> ClusterConfig:
     if not re.fullmatch(r"[a-z]+(-[a-z]+)+-\d+", region):
         raise ClusterError(f"--aws-region: {region!r} is no name of a region, such as {BOX_REGION}")
     endpoint = f"http://{host_port(config.api_address, config.layout.box_port)}" if config.has_box else ""
-    aws = AwsSpec(region=region, cluster=config.name, endpoint=endpoint)
+    issuer = issuer_of(endpoint, config.name) if config.has_box else ""
+    aws = AwsSpec(region=region, cluster=config.name, endpoint=endpoint, issuer=issuer)
     return replace(config, spec=replace(config.spec, aws=aws))
 
 

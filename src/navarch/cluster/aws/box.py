@@ -53,6 +53,11 @@ def credentials_file(state: Path) -> Path:
     return state / "aws" / "credentials"
 
 
+def issuer_of(endpoint: str, name: str) -> str:
+    """Returns `spec.aws.issuer` for a cluster of the box. As on EKS, the URL's fifth field tells clusters apart."""
+    return f"{endpoint}/id/{name}"
+
+
 def key_files(layout: MachineLayout) -> dict[str, Path]:
     """Returns the files with the keys of the first users, by their names."""
     return {ADMINISTRATOR: folder(layout) / "credentials", CONTROL_PLANE: credentials_file(layout.state)}

@@ -1,0 +1,298 @@
+"""The box believes only good signatures and its own clusters' tokens, and a cluster believes whom the box's STS names."""
+
+from __future__ import annotations
+
+import asyncio
+import json
+import time
+import urllib.error
+import urllib.request
+from collections.abc import AsyncIterator, Awaitable
+from dataclasses import replace
+from pathlib import Path
+from typing import Any
+
+import pytest
+from botocore.config import Config
+from botocore.exceptions import ClientError
+from tests.support.apiserver import api_server
+from tests.support.aws import SPEC, RunningBox, running_box
+from tests.support.requests import send
+
+from navarch.apiserver.config import ApiServerConfig
+from navarch.apiserver.server import ApiServer
+from navarch.awslocal.identity import clusters
+from navarch.awslocal.identity.eks_access import EksAccess
+from navarch.awslocal.identity.gate import Gate
+from navarch.awslocal.identity.issuers import Issuers
+from navarch.awslocal.identity.sts import Sts
+from navarch.awslocal.interface import ACCOUNT
+from navarch.client.resources import CONFIG_MAPS
+from navarch.cloud.aws.api import AwsApi, AwsError
+from navarch.cluster import pki, state
+from navarch.cluster.aws.box import issuer_of
+from navarch.cluster.aws.identity import access
+from navarch.cluster.aws.identity.server import with_identity
+from navarch.cluster.certificates import new_key_pem
+from navarch.cluster.config import ClusterConfig
+from navarch.host.files import write_atomically
+from navarch.machinery.clock import RealWorld
+from navarch.machinery.types import Obj
+from navarch.node.layout import MachineLayout
+from navarch.node.spec import ClusterSpec
+
+IAM = f"arn:aws:iam::{ACCOUNT}:"
+TABLE = f"arn:aws:dynamodb:us-east-1:{ACCOUNT}:table/"
+
+
+class Later(RealWorld):
+    ahead = 0.0
+
+    def now(self) -> float:
+        return time.time() + self.ahead
+
+
+def policy(*statements: Obj) -> str:
+    return json.dumps({"Version": "2012-10-17", "Statement": [{"Effect": "Allow", **each} for each in statements]})
+
+
+async def code_of(call: Awaitable[Any]) -> str:
+    """Returns the code of the refusal, or "" where there is none."""
+    try:
+        await call
+    except ClientError as error:
+        return error.response.get("Error", {}).get("Code", "")
+    return ""
+
+
+async def fetch(url: str) -> tuple[int, bytes]:
+    def get() -> tuple[int, bytes]:
+        try:
+            with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(url, timeout=60) as answer:
+                return answer.status, answer.read()
+        except urllib.error.HTTPError as error:
+            with error:
+                return error.code, error.read()
+
+    return await asyncio.to_thread(get)
+
+
+class Somebody:
+    def __init__(self, box: RunningBox, key: Obj) -> None:
+        self.key, self._box, self._clients = key, box, dict[str, Any]()
+
+    def client(self, service: str, **more: Any) -> Any:
+        key = {"aws_access_key_id": self.key["AccessKeyId"], "aws_secret_access_key": self.key["SecretAccessKey"]}
+        return self._box.client(service, aws_session_token=self.key.get("SessionToken"), **key, **more)
+
+    async def call(self, service: str, operation: str, **params: Any) -> Obj:
+        if service not in self._clients:
+            self._clients[service] = self.client(service)
+        return await asyncio.to_thread(getattr(self._clients[service], operation), **params)
+
+    def cluster_token(self, cluster: str = SPEC.cluster) -> str:
+        """Returns what `aws eks get-token` prints, by the command's own code."""
+        from awscli.customizations.eks.get_token import STSClientFactory, TokenGenerator  # pyright: ignore
+
+        sts, factory = self.client("sts"), STSClientFactory(None)
+        factory._register_k8s_aws_id_handlers(sts)  # pyright: ignore[reportPrivateUsage]
+        return TokenGenerator(sts).get_token(cluster)
+
+
+class Scene:
+    """A box, and the API server of its cluster."""
+
+    def __init__(self, box: RunningBox, world: Later, server: ApiServer) -> None:
+        self.box, self.world, self.server, self.issuer = box, world, server, server.tokens.issuer
+        self.admin = Somebody(box, {"AccessKeyId": box.key.id, "SecretAccessKey": box.key.secret})
+
+    async def user(self, name: str, *statements: Obj) -> Somebody:
+        await self.admin.call("iam", "create_user", UserName=name)
+        if statements:
+            document = policy(*statements)
+            await self.admin.call("iam", "put_user_policy", UserName=name, PolicyName="p", PolicyDocument=document)
+        return Somebody(self.box, (await self.admin.call("iam", "create_access_key", UserName=name))["AccessKey"])
+
+    async def role(self, name: str, trust: Obj, rights: Obj) -> str:
+        await self.admin.call(
+            "iam",
+            "create_role",
+            RoleName=name,
+            AssumeRolePolicyDocument=policy(trust),
+            Tags=[{"Key": "a", "Value": "b"}],
+        )
+        await self.admin.call("iam", "put_role_policy", RoleName=name, PolicyName="p", PolicyDocument=policy(rights))
+        return f"{IAM}role/{name}"
+
+    def token(self, account: str, audience: str = "sts.amazonaws.com", seconds: int = 600) -> str:
+        holder, pod = {"metadata": {"name": account, "uid": "1"}}, {"pod": {"name": "p", "uid": "2"}}
+        return self.server.tokens.issue("default", holder, [audience], seconds, pod)
+
+    async def assume(self, role: str, token: str) -> Somebody:
+        asked = {"RoleArn": role, "RoleSessionName": "pod", "WebIdentityToken": token}  # boto3 does not sign it
+        return Somebody(
+            self.box, (await self.admin.call("sts", "assume_role_with_web_identity", **asked))["Credentials"]
+        )
+
+    async def status(self, token: str, path: str) -> int:
+        return (await send(self.server, "GET", f"/api/v1/{path}", token=token))[0]
+
+
+@pytest.fixture
+async def scene(tmp_path: Path) -> AsyncIterator[Scene]:
+    place, world, key = MachineLayout(state_root=tmp_path, run_root=tmp_path / ".run"), Later(), new_key_pem()
+    async with running_box(parts=(Gate, Sts, Issuers, EksAccess), place=place, world=world) as box:
+        aws = replace(SPEC, endpoint=box.endpoint, issuer=issuer_of(box.endpoint, place.name))
+        config = ClusterConfig(spec=ClusterSpec(aws=aws), layout=place)
+        state.save(config)
+        write_atomically(pki.paths(config).sa_key, key)
+        clusters.prepare(box.folder, place.state, aws.cluster, access.of_creator(f"{IAM}user/admin", 0))
+        async with api_server(config=with_identity(ApiServerConfig(token_key_pem=key), aws, place.state)) as server:
+            yield Scene(box, world, server)
+
+
+async def test_only_good_signatures_are_believed(scene: Scene) -> None:
+    admin, where = scene.admin, {"Bucket": "bucket", "Key": "a b/+ü//c"}
+    await admin.call("s3", "create_bucket", Bucket="bucket")
+    await admin.call("s3", "put_object", Body=b"text", **where)
+    forger = Somebody(scene.box, admin.key | {"SecretAccessKey": "guessed"})
+    assert await code_of(forger.call("sts", "get_caller_identity")) == "SignatureDoesNotMatch"
+    stranger = Somebody(scene.box, admin.key | {"AccessKeyId": "AKIAOTHER"})
+    assert await code_of(stranger.call("dynamodb", "list_tables")) == "UnrecognizedClientException"
+    assert (await fetch(f"{scene.box.endpoint}/bucket"))[0] == 403
+    for version in ("s3", "s3v4"):
+        client = admin.client("s3", config=Config(signature_version=version))
+        url, scene.world.ahead = client.generate_presigned_url("get_object", where, ExpiresIn=300), 0
+        assert await fetch(url) == (200, b"text")
+        assert b"SignatureDoesNotMatch" in (await fetch(url.replace("/c?", "/d?")))[1]
+        scene.world.ahead = 400
+        assert b"Request has expired" in (await fetch(url))[1]
+    scene.world.ahead = 2000
+    assert await code_of(admin.call("s3", "list_buckets")) == "RequestTimeTooSkewed"
+
+
+async def test_policies_of_users_groups_and_sessions_hold(scene: Scene) -> None:
+    admin = scene.admin
+    ann = await scene.user("ann", {"Effect": "Deny", "Action": "sqs:*", "Resource": "arn:aws:sqs:*:*:secret*"})
+    with pytest.raises(ClientError, match="user/ann is not authorized to perform: sqs:CreateQueue on resource: arn:"):
+        await ann.call("sqs", "create_queue", QueueName="open")
+    await admin.call("iam", "create_group", GroupName="team")
+    await admin.call("iam", "add_user_to_group", GroupName="team", UserName="ann")
+    for name in ("AmazonSQSFullAccess", "service-role/AWSLambdaBasicExecutionRole"):
+        await admin.call("iam", "attach_group_policy", GroupName="team", PolicyArn=f"arn:aws:iam::aws:policy/{name}")
+    await ann.call("sqs", "create_queue", QueueName="open")
+    with pytest.raises(ClientError, match="explicit deny"):
+        await ann.call("sqs", "create_queue", QueueName="secrets")
+
+    rights = {"Action": "secretsmanager:GetSecretValue", "Resource": "arn:aws:secretsmanager:*:*:secret:app-??????"}
+    own = await scene.role("own", {"Action": "sts:AssumeRole", "Principal": {"AWS": f"{IAM}user/ann"}}, rights)
+    anybody = await scene.role("any", {"Action": "sts:AssumeRole", "Principal": {"AWS": f"{IAM}root"}}, rights)
+    assert await code_of(ann.call("sts", "assume_role", RoleArn=anybody, RoleSessionName="ann")) == "AccessDenied"
+    assert await code_of(admin.call("sts", "assume_role", RoleArn=own, RoleSessionName="admin")) == "AccessDenied"
+    given = await ann.call("sts", "assume_role", RoleArn=own, RoleSessionName="ann", DurationSeconds=900)
+    less = policy({"Action": "s3:*", "Resource": "*"})
+    narrow = await admin.call("sts", "assume_role", RoleArn=anybody, RoleSessionName="admin", Policy=less)
+    for name in ("app", "other"):
+        await admin.call("secretsmanager", "create_secret", Name=name, SecretString="s")
+
+    def read(key: Obj, name: str = "app") -> Awaitable[str]:
+        return code_of(Somebody(scene.box, key).call("secretsmanager", "get_secret_value", SecretId=name))
+
+    assert await read(given["Credentials"]) == ""
+    assert await read(given["Credentials"], "other") == await read(narrow["Credentials"]) == "AccessDeniedException"
+    swapped = narrow["Credentials"] | {"SessionToken": given["Credentials"]["SessionToken"]}
+    assert await read(swapped) == "UnrecognizedClientException"
+    scene.world.ahead = -600  # so that a session ends before signatures are too old
+    given = await ann.call("sts", "assume_role", RoleArn=own, RoleSessionName="ann", DurationSeconds=900)
+    scene.world.ahead = 400
+    assert await read(given["Credentials"]) == "ExpiredTokenException"
+
+    assert scene.box.place
+    plane = AwsApi(scene.box.admin.spec, scene.box.place.state / "aws" / "credentials")
+    assert await plane.call("ec2", "describe_vpcs")
+    with pytest.raises(AwsError, match="AccessDenied"):
+        await plane.call("iam", "create_user", UserName="more")
+    plane.close()
+
+
+async def test_a_service_account_gets_its_role_and_no_other_token_does(scene: Scene) -> None:
+    discovery = json.loads((await fetch(f"{scene.issuer}/.well-known/openid-configuration"))[1])
+    assert discovery["issuer"] == scene.issuer
+    assert json.loads((await fetch(discovery["jwks_uri"]))[1]) == scene.server.tokens.key_set()
+    provider, good = scene.issuer.removeprefix("http://"), scene.token("app")
+    trust = {
+        "Action": "sts:AssumeRoleWithWebIdentity",
+        "Principal": {"Federated": f"{IAM}oidc-provider/{provider}"},
+        "Condition": {"StringEquals": {f"{provider}:sub": "system:serviceaccount:default:app"}},
+    }
+    role = await scene.role("app", trust, {"Action": "dynamodb:Scan", "Resource": f"{TABLE}mine"})
+    assert await code_of(scene.assume(role, good)) == "InvalidIdentityToken"  # IAM does not know the provider yet
+    await scene.admin.call(
+        "iam", "create_open_id_connect_provider", Url=scene.issuer, ClientIDList=["sts.amazonaws.com"]
+    )
+    pod = await scene.assume(role, good)
+    assert (await pod.call("sts", "get_caller_identity"))["Arn"] == f"arn:aws:sts::{ACCOUNT}:assumed-role/app/pod"
+    assert await code_of(pod.call("dynamodb", "scan", TableName="mine")) == "ResourceNotFoundException"
+    assert await code_of(pod.call("dynamodb", "scan", TableName="yours")) == "AccessDeniedException"
+
+    other, tokens = scene.token("other"), type(scene.server.tokens)
+    account = {"metadata": {"name": "app", "uid": "1"}}
+    foreign = [
+        tokens(scene.world, scene.server.core.lookup, issuer).issue("default", account, ["sts.amazonaws.com"], 600, {})
+        for issuer in (scene.issuer, "https://issuer.example")
+    ]
+    spliced = f"{good.rpartition('.')[0]}.{other.rpartition('.')[2]}"
+    for bad in ("garbage", "e30.e30.e30", spliced, scene.token("app", "vault"), *foreign):
+        assert await code_of(scene.assume(role, bad)) == "InvalidIdentityToken"
+    assert await code_of(scene.assume(role, scene.token("app", seconds=-1))) == "ExpiredTokenException"
+    assert await code_of(scene.assume(role, other)) == "AccessDenied"
+    await scene.admin.call("iam", "delete_role_policy", RoleName="app", PolicyName="p")
+    assert await code_of(pod.call("dynamodb", "scan", TableName="mine")) == "AccessDeniedException"
+
+    trust = {"Action": ["sts:AssumeRole", "sts:TagSession"], "Principal": {"Service": access.POD_AUDIENCE}}
+    rights = {"Action": "dynamodb:Scan", "Resource": TABLE + "${aws:PrincipalTag/kubernetes-namespace}"}
+    role, token = await scene.role("pods", trust, rights), scene.token("app", access.POD_AUDIENCE)
+    assert await code_of(scene.assume(role, token)) == "AccessDenied"
+    asked = {"clusterName": SPEC.cluster, "namespace": "default", "serviceAccount": "app", "roleArn": role}
+    made = (await scene.admin.call("eks", "create_pod_identity_association", **asked))["association"]
+    pod = await scene.assume(role, token)
+    assert await code_of(pod.call("dynamodb", "scan", TableName="default")) == "ResourceNotFoundException"
+    assert await code_of(scene.assume(role, scene.token("other", access.POD_AUDIENCE))) == "AccessDenied"
+    listed = await scene.admin.call("eks", "list_pod_identity_associations", clusterName=SPEC.cluster)
+    assert [each["associationId"] for each in listed["associations"]] == [made["associationId"]]
+    gone = {"clusterName": SPEC.cluster, "associationId": made["associationId"]}
+    await scene.admin.call("eks", "delete_pod_identity_association", **gone)
+    assert await code_of(scene.assume(role, token)) == "AccessDenied"
+
+
+async def test_users_of_iam_log_in_by_aws_auth_and_by_access_entries(scene: Scene) -> None:
+    admin, ann = scene.admin, await scene.user("ann")
+    forger = Somebody(scene.box, admin.key | {"SecretAccessKey": "guessed"})
+    assert await scene.status(admin.cluster_token(), "secrets") == 200
+    token = ann.cluster_token()
+    for bad in (admin.cluster_token("another-cluster"), forger.cluster_token(), token):
+        assert await scene.status(bad, "secrets") == 401
+    asked = scene.box.calls["sts:GetCallerIdentity"]
+
+    users = f"- {{userarn: '{IAM}user/ann', username: ann, groups: [system:masters]}}"
+    aws_auth = {"metadata": {"name": "aws-auth"}, "data": {"mapUsers": users}}
+    await scene.server.system.create(CONFIG_MAPS, aws_auth, "kube-system")
+    assert await scene.status(token, "secrets") == 200
+
+    entry = {"clusterName": SPEC.cluster, "principalArn": f"{IAM}user/ann"}
+    await admin.call("eks", "create_access_entry", **entry)
+    assert await code_of(admin.call("eks", "create_access_entry", **entry)) == "ResourceInUseException"
+    masters = admin.call("eks", "update_access_entry", kubernetesGroups=["system:masters"], **entry)
+    assert await code_of(masters) == "InvalidParameterException"
+    assert await scene.status(token, "namespaces/team-a/pods") == 403  # the entry comes before the ConfigMap
+    scope = {"type": "namespace", "namespaces": ["team-*"]}
+    await admin.call("eks", "associate_access_policy", policyArn=access.CLUSTER_ADMIN, accessScope=scope, **entry)
+    paths = "namespaces/team-a/pods", "namespaces/default/pods", "pods", "nodes"
+    assert [await scene.status(token, path) for path in paths] == [200, 403, 403, 403]
+    (shown,) = (await admin.call("eks", "list_associated_access_policies", **entry))["associatedAccessPolicies"]
+    assert shown["accessScope"] == scope
+
+    await admin.call("eks", "delete_access_entry", **entry)
+    await scene.server.system.delete(CONFIG_MAPS, "aws-auth", "kube-system")
+    assert await scene.status(token, "namespaces/team-a/pods") == 401
+    assert scene.box.calls["sts:GetCallerIdentity"] == asked
