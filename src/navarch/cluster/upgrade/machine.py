@@ -10,6 +10,7 @@ from dataclasses import replace
 from navarch import __version__
 from navarch.cluster import data_format, lifecycle, plane_machines, planes, processes, state
 from navarch.cluster.adminapi import AdminApi, hindrance_of
+from navarch.cluster.aws import box
 from navarch.cluster.errors import ClusterError
 from navarch.cluster.progress import Progress
 from navarch.cluster.upgrade import stamp
@@ -61,6 +62,7 @@ class Machine:
             [name for name, node in self._nodes.items() if self._is_old(node.layout, processes.SUPERVISOR)],
             processes.BALANCER in parts and self._is_old(layout, processes.BALANCER),
             data_format.check(layout.state),
+            processes.BOX in parts and self._is_old(layout, processes.BOX),
         )
 
     def foresee(self, steps: Iterable[Step]) -> None:
@@ -86,6 +88,9 @@ class Machine:
             case Action.BALANCER:
                 processes.restart(self.layout, processes.BALANCER)
                 self._wait(self.layout, processes.BALANCER, self.api.ready)
+            case Action.BOX:
+                processes.restart(self.layout, processes.BOX)
+                self._wait(self.layout, processes.BOX, lambda: bool(self.config and box.is_ready(self.config)))
             case Action.NODE if not self.config:
                 self._restart_node(self._nodes[name])
             case Action.NODE:

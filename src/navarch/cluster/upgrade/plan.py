@@ -36,6 +36,7 @@ class Observed:
     """By the names of their nodes."""
     old_balancer: bool = False
     data_format: int = CURRENT
+    old_box: bool = False
 
 
 class Action(Enum):
@@ -43,6 +44,7 @@ class Action(Enum):
     PLANE = "restart {}"
     DATA = "bring the data to format {}"
     BALANCER = "restart the balancer"
+    BOX = "restart AWS in a box"
     NODE = "drain, restart and uncordon node {}"
     JOINED_NODE = "drain node {}, wait for `navarch upgrade apply` on its machine, and uncordon it"
     UNCORDON = "uncordon node {} once it is ready"
@@ -98,6 +100,8 @@ def steps(observed: Observed, release: str) -> list[Step]:
         found.append(Step(Action.DATA, str(CURRENT)))
     if observed.old_balancer:
         found.append(Step(Action.BALANCER))
+    if observed.old_box:
+        found.append(Step(Action.BOX))
     for node in sorted(observed.nodes, key=lambda node: (not node.is_held, not node.is_here, node.name)):
         if node.is_old and node.is_here:
             found.append(Step(Action.NODE, node.name))
