@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import gc
 import logging
 
 from navarch.awslocal.core import tuning
@@ -29,6 +30,7 @@ async def run(config: ClusterConfig, stop: asyncio.Event) -> None:
     running = box_of(config)
     try:
         await running.start([config.api_address, LOOPBACK], config.spec.box_port, keys, before=tuning.load_moto_lean)
+        gc.collect()  # loading moto leaves many megabytes in cycles
         log.info("serves at %s", running.endpoint)
         await stop.wait()
     finally:

@@ -5,6 +5,8 @@ from __future__ import annotations
 import asyncio
 import http.client
 import json
+import subprocess
+import sys
 from collections.abc import AsyncIterator, Mapping
 from pathlib import Path
 from typing import Any
@@ -137,6 +139,11 @@ async def test_moto_does_what_was_admitted_and_nothing_else(box: RunningBox) -> 
         body = json.dumps({"SecretId": "open", "more": more}).encode()
         answer = await send(box, "POST", url, "secretsmanager", body, **asking)
         assert json.loads(answer[2])["SecretString"] == "the open one"
+    await box.api.call("ssm", "put_parameter", Name="secret", Value="the secret one", Type="String")
+    asking["x_amz_target"] = "AmazonSSM.GetParametersByPath"
+    for url, body, more in (("/?Path=/", b"", {}), ("/", b"Path=/", {}), ("/", b"", {"path": "/"})):
+        assert b"the secret one" not in (await send(box, "POST", url, "ssm", body, **asking, **more))[2]
+    assert b"the secret one" in (await send(box, "POST", "/", "ssm", b'{"Path": "/"}', **asking))[2]
     await box.api.call("s3", "create_bucket", Bucket="empty")
     await box.api.call("s3", "create_bucket", Bucket="full")
     await box.api.call("s3", "put_object", Bucket="full", Key="k", Body=b"content")
@@ -265,3 +272,30 @@ async def test_what_was_answered_is_kept(tmp_path: Path) -> None:
         await box.api.call("autoscaling", "delete_auto_scaling_group", AutoScalingGroupName="g", ForceDelete=True)
         (reservation,) = (await box.api.call("ec2", "describe_instances"))["Reservations"]
         assert reservation["Instances"][0]["State"]["Name"] == "terminated"
+
+
+CONFINED = """
+import asyncio, pathlib, sys
+from navarch.awslocal.core import tuning
+from navarch.awslocal.core.box import LocalBox
+from navarch.cloud.aws.spec import AwsSpec
+from navarch.machinery.clock import RealWorld
+
+async def main():
+    tuning.confine_moto()
+    box = LocalBox(pathlib.Path(sys.argv[1]), AwsSpec(region="eu-west-1", cluster=""), None, RealWorld(), [])
+    await box.start(["127.0.0.1"], 0, {}, before=tuning.load_moto_lean)
+    await box.api.call("s3", "list_buckets")
+    zone = {"AvailabilityZone": "eu-west-1a"}
+    await box.api.call("ec2", "run_instances", ImageId="ami-1", MinCount=1, MaxCount=1, Placement=zone)
+    topic = (await box.api.call("sns", "create_topic", Name="t"))["TopicArn"]
+    await box.api.call("sns", "subscribe", TopicArn=topic, Protocol="http", Endpoint="http://127.0.0.1:1/")
+    await box.api.call("sns", "publish", TopicArn=topic, Message="hello")
+
+asyncio.run(main())
+"""
+
+
+def test_in_the_boxs_own_process_moto_works_lean_and_cannot_connect(tmp_path: Path) -> None:
+    done = subprocess.run([sys.executable, "-c", CONFINED, tmp_path], capture_output=True, text=True, check=False)
+    assert "moto may not leave the box (socket." in done.stderr.splitlines()[-1]

@@ -3,12 +3,20 @@
 from __future__ import annotations
 
 import gzip
+import importlib
 import json
 import os
 import sys
 import threading
+from collections.abc import Callable
 from contextlib import suppress
+from functools import cache, partial
+from pathlib import Path
 from typing import Any
+
+import orjson
+
+from navarch.machinery.types import Obj
 
 THREAD = "moto"
 OUTSIDE = frozenset(
@@ -32,34 +40,59 @@ def load_moto_lean() -> None:
     """Loads moto without the documentation in AWS's models, and without what EC2 offers in regions that nobody uses."""
     for name in [name for name in os.environ if name.startswith(("AWS_", "MOTO_"))]:
         del os.environ[name]
-    import botocore.loaders
+    loaders: Any = importlib.import_module("botocore.loaders")
+    loaders.Loader.FILE_LOADER_CLASS = _SharingLoader
+    importlib.import_module("moto.core.loaders").Loader.FILE_LOADER_CLASS = _Loader  # it changes what it has read
+    utils: Any = importlib.import_module("moto.utilities.utils")
+    usual, folder = utils.load_resource, Path(utils.__file__).parents[1]
 
-    botocore.loaders.Loader.FILE_LOADER_CLASS = _ModelLoader  # pyright: ignore[reportAttributeAccessIssue]
-    from moto.utilities import utils
+    def load(resource: str) -> Any:
+        return _read(str(folder / resource.removesuffix(".json")), _alike())
 
-    load = utils.load_resource
-    utils.load_resource = lambda resource: [] if "instance_type_offerings" in resource else load(resource)
-    from moto.ec2.models.instance_types import INSTANCE_TYPE_OFFERINGS
+    def while_importing(resource: str) -> Any:
+        if "instance_type_offerings" in resource:
+            return []
+        return load(resource) if resource.endswith("instance_types.json") else usual(resource)
 
-    for kind, regions in INSTANCE_TYPE_OFFERINGS.items():
-        INSTANCE_TYPE_OFFERINGS[kind] = _Offerings(kind, set(regions), load)
+    utils.load_resource = while_importing
+    offerings = importlib.import_module("moto.ec2.models.instance_types").INSTANCE_TYPE_OFFERINGS
+    for kind, regions in offerings.items():
+        offerings[kind] = _Offerings(kind, set(regions), load)
 
 
-class _ModelLoader:
+def _read(path: str, hook: Callable[[Obj], Obj]) -> Any:
+    for suffix, opened in ((".json", open), (".json.gz", gzip.open)):
+        with suppress(FileNotFoundError), opened(path + suffix, "rb") as file:
+            return json.load(file, object_hook=hook)
+    return None
+
+
+def _lean(value: Obj) -> Obj:
+    """Returns an object without its documentation, and with one copy of each word."""
+    for key, each in value.items():
+        if type(each) is str:
+            value[key] = "" if key == "documentation" else sys.intern(each)
+    return value
+
+
+def _alike() -> Callable[[Obj], Obj]:
+    """Returns a function that makes one object of those that are equal, for data that nobody changes."""
+    seen: dict[bytes, Obj] = {}
+    return lambda value: seen.setdefault(orjson.dumps(value), _lean(value))
+
+
+class _Loader:
     def exists(self, file_path: str) -> bool:
         return any(os.path.isfile(file_path + suffix) for suffix in (".json", ".json.gz"))
 
     def load_file(self, file_path: str) -> Any:
-        for suffix, opened in ((".json", open), (".json.gz", gzip.open)):
-            with suppress(FileNotFoundError), opened(file_path + suffix, "rb") as file:
-                return json.load(file, object_hook=_undocumented)
-        return None
+        return _read(file_path, _lean)
 
 
-def _undocumented(value: dict[str, Any]) -> dict[str, Any]:
-    if isinstance(value.get("documentation"), str):
-        del value["documentation"]
-    return value
+class _SharingLoader(_Loader):
+    """moto makes many sessions, and each would have models of its own."""
+
+    load_file: Any = staticmethod(cache(partial(_read, hook=_lean)))
 
 
 class _Offerings(dict[str, Any]):

@@ -58,7 +58,8 @@ S3_SUBRESOURCES = {
 }
 """What moto knows, by method and by whether there is a key. It takes any other for none: DELETE ?metrics would delete the bucket."""
 _SIGNATURE_2 = ("AWSAccessKeyId", "Expires", "Signature", "content-type", "content-md5")
-_DROPPED = ("host", "content-length", "transfer-encoding", "expect")
+_NOT_FOR_S3 = ("host", "content-length", "transfer-encoding", "expect")
+_FOR_OTHERS = ("x-amz", "accept", "authorization", "content-type", "smithy-protocol")
 
 
 class Answer(NamedTuple):
@@ -85,7 +86,7 @@ class Parsed:
         return [name for name in (shape.required_members if shape else ()) if name not in self.params]
 
 
-class _RestRequest(MotoRequest):
+class _WithPayload(MotoRequest):
     """The body is the payload, whatever its content type."""
 
     @property
@@ -109,7 +110,7 @@ def parse(service: str, request: Request, endpoint: str) -> Parsed:
     except Exception as error:  # moto's parsers take the types of values on trust
         raise AwsError("SerializationException", f"The request cannot be read: {str(error)[:200]}") from None
     parsed = Parsed(service, operation, dict(params), plain)
-    if isinstance(plain, _RestRequest):
+    if isinstance(plain, _WithPayload):
         _judge_query(parsed)
     if service == "s3":
         _judge_s3(parsed)
@@ -117,20 +118,25 @@ def parse(service: str, request: Request, endpoint: str) -> Parsed:
 
 
 def _plain(service: str, request: Request, endpoint: str) -> Any:
-    """Returns the request with its parameters in one place only."""
-    headers = {name: value for name, value in request.headers.items() if name not in _DROPPED}
-    path, query, body = request.path, request.raw_query, request.body
-    if service != "s3":
-        if headers.pop("content-encoding", "").lower() == "gzip":
-            body = zlib.decompressobj(31).decompress(body, MAX_CALL_BYTES + 1)
-        if len(body) > MAX_CALL_BYTES:
-            raise AwsError("RequestEntityTooLarge", f"A call may have {MAX_CALL_BYTES} bytes.", 413)
-        if body.lstrip()[:1] == b"{":  # moto also reads JSON as if it were a form
-            body = body.replace(b"&", rb"\u0026").replace(b"=", rb"\u003d")
-    if str(get_service_model(service).protocol).startswith("rest"):
-        return _RestRequest.from_primitives(request.method, f"{endpoint}{path}?{query}", headers, body)
-    path = path if "smithy-protocol" in headers else "/"
-    return MotoRequest.from_primitives(request.method, f"{endpoint}{path}?{'' if body else query}", headers, body)
+    """Returns the request with its parameters in one place only: moto would also take them from headers and the query."""
+    method, body, url = request.method, request.body, f"{endpoint}{request.path}?{request.raw_query}"
+    if service == "s3":
+        headers = {name: value for name, value in request.headers.items() if name not in _NOT_FOR_S3}
+        return _WithPayload.from_primitives(method, url, headers, body)
+    headers = {name: value for name, value in request.headers.items() if name.startswith(_FOR_OTHERS)}
+    if request.headers.get("content-encoding", "").lower() == "gzip":
+        body = zlib.decompressobj(31).decompress(body, MAX_CALL_BYTES + 1)
+    if len(body) > MAX_CALL_BYTES:
+        raise AwsError("RequestEntityTooLarge", f"A call may have {MAX_CALL_BYTES} bytes.", 413)
+    head = _WithPayload.from_primitives(method, url, headers)
+    protocol = determine_request_protocol(get_service_model(service), head)
+    if protocol in ("query", "ec2"):
+        return MotoRequest.from_primitives(method, f"{endpoint}/?{'' if body else request.raw_query}", headers, body)
+    if protocol == "json":
+        url, body = f"{endpoint}/", body or b"{}"
+    if protocol.endswith("json"):  # moto also reads it as if it were a form
+        body = body.replace(b"&", rb"\u0026").replace(b"=", rb"\u003d")
+    return _WithPayload.from_primitives(method, url.partition("?")[0] if "cbor" in protocol else url, headers, body)
 
 
 def _judge_query(parsed: Parsed) -> None:

@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import NamedTuple
 from urllib.parse import urlsplit
 
+from navarch.cluster import processes
 from navarch.cluster.config import ClusterConfig
 from navarch.host.files import write_atomically
 from navarch.node.layout import MachineLayout
@@ -64,11 +65,12 @@ def key_files(layout: MachineLayout) -> dict[str, Path]:
 
 
 def ensure_keys(config: ClusterConfig) -> None:
-    """Makes the keys before anything starts that needs one. The box learns them from these files."""
+    """Makes the keys before anything starts that needs one. The box learns them from these files, as it starts."""
     for path in key_files(config.layout).values() if config.has_box else ():
         if not path.exists():
             path.parent.mkdir(mode=0o700, exist_ok=True)
             AccessKey.random().write(path)
+            processes.restart(config.layout, processes.BOX)
 
 
 def environment(config: ClusterConfig) -> dict[str, str]:
