@@ -1,0 +1,59 @@
+"""A cluster with AWS in a box, which the tests share."""
+
+from __future__ import annotations
+
+import json
+import os
+import signal
+from collections.abc import Generator
+from pathlib import Path
+from typing import Any
+
+import pytest
+from tests.support.harness import BIN, Cluster, Network, new_cluster, run, wait_for
+
+from navarch.cluster.aws import box
+
+
+@pytest.fixture(scope="module")
+def boxed(own_network: Network, archives: Path, tmp_path_factory: pytest.TempPathFactory) -> Generator[Cluster]:
+    """A cluster of two nodes with a box. Its `environment` is that of the box's administrator."""
+    made = new_cluster("box", tmp_path_factory.mktemp("box"), archives)
+    try:
+        print(made.up("--cloud", "aws-local", "--aws-region", "eu-west-1", "--nodes", "2"))
+        shown = run("bash", "-c", f"{made.navarch('aws', 'env').stdout}\nenv -0", env=made.environment).stdout
+        made.environment = dict(line.split("=", 1) for line in shown.split("\0") if line)
+        yield made
+    finally:
+        made.navarch("down", check=False)
+
+
+def aws(cluster: Cluster, *words: str) -> Any:
+    """Returns what the stock `aws` command answers."""
+    return json.loads(run(str(BIN / "aws"), *words, "--output", "json", env=cluster.environment).stdout or "null")
+
+
+def test_the_machine_and_the_pods_of_all_nodes_reach_the_box(boxed: Cluster) -> None:
+    assert aws(boxed, "sts", "get-caller-identity")["Arn"] == "arn:aws:iam::123456789012:user/admin"
+    url = boxed.environment["AWS_ENDPOINT_URL"] + box.HEALTH
+    for node in boxed.config.nodes:
+        container = {"name": "ask", "image": "busybox", "command": ["wget", "-qO-", url]}
+        spec = {"nodeName": node.name, "restartPolicy": "OnFailure", "containers": [container]}
+        boxed.apply(
+            {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": f"ask-{node.layout.number}"}, "spec": spec}
+        )
+    for name in ("ask-1", "ask-2"):
+        wait_for(name, lambda name=name: boxed.get("pod", name)["status"]["phase"] == "Succeeded")
+    assert "AWS in a box" in boxed.navarch("status").stdout
+    assert "--cloud: cluster" in boxed.navarch("up", "--cloud", "aws", check=False).stderr
+
+
+def test_what_the_box_has_answered_outlasts_a_kill_and_down(boxed: Cluster) -> None:
+    aws(boxed, "secretsmanager", "create-secret", "--name", "kept", "--secret-string", "for good")
+    killed = boxed.process("box")
+    os.kill(killed, signal.SIGKILL)
+    wait_for("the box is back", lambda: boxed.process("box") != killed and box.is_ready(boxed.config))
+    assert "not all of it" not in boxed.navarch("down", "--keep-data").stdout
+    assert not box.is_ready(boxed.config)
+    boxed.up()
+    assert aws(boxed, "secretsmanager", "get-secret-value", "--secret-id", "kept")["SecretString"] == "for good"
