@@ -120,6 +120,9 @@ class Cluster:
         self.resolv_conf = resolv_conf
         self.kubeconfig = directory / "kubeconfig"
         self.environment = {**os.environ, "KUBECONFIG": str(self.kubeconfig), "PATH": f"{BIN}:{os.environ['PATH']}"}
+        self.hosts_file = self.kubeconfig.with_name("hosts")
+        """Where the names of a box's load balancers go, in place of the machine's /etc/hosts."""
+        self.environment["NAVARCH_HOSTS_FILE"] = str(self.hosts_file)
         self.place = MachineLayout(name=name, state_root=directory / "state", run_root=directory / "run")
         self.places = ["--state-root", str(directory / "state"), "--run-root", str(directory / "run")]
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from typing import NamedTuple
 
-from navarch.dns import wire
+from navarch.dns import box_names, wire
 from navarch.dns.corefile import Block, Corefile, Forward, Hosts, Kubernetes, Rewrite, within, zone_of
 from navarch.dns.records import Alias, Objects, Target, Zone
 from navarch.dns.wire import Record, Reply
@@ -47,6 +47,7 @@ def resolve(corefile: Corefile, objects: Objects, asked: str, kind: int) -> Repl
         if name != asked and not wire.is_name(name):
             break
         reply = _hosts(block.hosts, name, kind) or _kubernetes(block.kubernetes, objects, name, kind)
+        reply = reply or _load_balancer(name, kind)
         if reply is None:
             for forward in block.forwards:
                 if within(name, forward.zones) and not within(name, forward.excepted):
@@ -116,6 +117,11 @@ def _hosts(hosts: Hosts | None, name: str, kind: int) -> Reply | None:
     if addresses := hosts.addresses.get(name):
         return Reply(wire.NOERROR, _addresses(((name, address) for address in addresses), hosts.ttl, (kind,)))
     return None if within(name, hosts.fallthrough) else wire.FAILED
+
+
+def _load_balancer(name: str, kind: int) -> Reply | None:
+    address = box_names.address_of(name)
+    return Reply(wire.NOERROR, _addresses([(name, address)], box_names.TTL, (kind,))) if address else None
 
 
 def _kubernetes(plugin: Kubernetes | None, objects: Objects, name: str, kind: int) -> Reply | None:

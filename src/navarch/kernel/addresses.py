@@ -11,11 +11,14 @@ from navarch.kernel import nfnetlink
 from navarch.kernel.nfnetlink import ACK, CREATE, DUMP, HEADER, REQUEST, attribute
 
 NEW, DELETE, GET = 20, 21, 22
+GET_ROUTE, DESTINATION, OUTGOING_LINK, UNICAST_ROUTE, LOCAL_ROUTE = 26, 1, 4, 1, 2
 REPLACE = 0x100
 ADDRESS, LOCAL, LIFETIMES, FLAGS, METRIC = 1, 2, 6, 8, 9
 NO_DAD, NO_PREFIX_ROUTE = 0x2, 0x200
 MESSAGE = struct.Struct("=BBBBI")
 """Family, prefix length, flags, scope, link."""
+ROUTE = struct.Struct("=BB5xB4x")
+"""Family, prefix length, type."""
 
 
 class Address(NamedTuple):
@@ -48,6 +51,16 @@ def lease(address: Address, seconds: int) -> None:
 
 def delete(address: Address) -> None:
     _ask(DELETE, ACK, _encoded(address))
+
+
+def link_towards(ip: str) -> str:
+    """Returns the link by which packets for an IPv4 address would leave: `lo` for the machine's own, "" for no single host's."""
+    reply, *_ = _ask(GET_ROUTE, ACK, ROUTE.pack(socket.AF_INET, 32, 0) + attribute(DESTINATION, ip_address(ip).packed))
+    kind, fields = ROUTE.unpack_from(reply)[2], dict(nfnetlink.attributes(reply[ROUTE.size :]))
+    if kind != UNICAST_ROUTE:
+        return "lo" if kind == LOCAL_ROUTE else ""
+    link = socket.if_indextoname(*struct.unpack("=I", fields[OUTGOING_LINK]))
+    return "" if link == "lo" else link
 
 
 def _encoded(address: Address) -> bytes:

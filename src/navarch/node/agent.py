@@ -128,7 +128,7 @@ def proxy_config(node: NodeConfig, node_ips: tuple[str, ...]) -> ProxyConfig:
         node_ips=node_ips,
         pod_cidrs=spec.pod_cidrs,
         service_cidrs=spec.service_cidrs,
-        load_balancer_cidrs=spec.load_balancer_cidrs,
+        load_balancer_cidrs=() if spec.aws else spec.load_balancer_cidrs,  # the box listens there
         table=layout.table,
         bridge=layout.bridge,
         health_port=layout.proxy_health_port,

@@ -66,7 +66,8 @@ class NodeConfig:
             node_ips=node_ips,
             pod_cidrs=spec.pod_cidrs,
             service_cidrs=spec.service_cidrs,
-            load_balancer_cidrs=spec.load_balancer_cidrs,
+            # The load balancers of the box are on the machine, to which a local node sends all that it does not know.
+            load_balancer_cidrs=() if spec.aws and layout.is_local_node else spec.load_balancer_cidrs,
             bridge=layout.bridge,
             table=layout.table,
             index=layout.index,
