@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from navarch.awslocal.eks.part import Eks
+from navarch.awslocal.elb.part import LoadBalancers
 from navarch.awslocal.identity.eks_access import EksAccess
 from navarch.awslocal.identity.gate import Gate
 from navarch.awslocal.identity.issuers import Issuers
@@ -16,5 +17,6 @@ PARTS: tuple[type[Part], ...] = (
     Issuers,
     EksAccess,
     Limits,
+    LoadBalancers,
     Eks,
 )

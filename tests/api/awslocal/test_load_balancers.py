@@ -73,10 +73,10 @@ class Account:
 
 
 @pytest.fixture
-async def account(tmp_path) -> AsyncIterator[Account]:
-    async with running_box(tmp_path) as running, AsyncExitStack() as stack:
-        subnets = (await running.api.call("ec2", "describe_subnets"))["Subnets"]
-        yield Account(running.api, running.box.part(LoadBalancers), subnets, stack)
+async def account() -> AsyncIterator[Account]:
+    async with running_box() as box, AsyncExitStack() as stack:
+        subnets = (await box.api.call("ec2", "describe_subnets"))["Subnets"]
+        yield Account(box.admin, box.part(LoadBalancers), subnets, stack)
 
 
 def to(group: str) -> Obj:

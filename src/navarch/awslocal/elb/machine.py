@@ -59,7 +59,7 @@ class Machine:
     @property
     def hosts(self) -> Path:
         if self._box.place is None:
-            return self._box.folder / "elb" / "hosts"
+            return self._box.folder / "hosts"
         return Path(os.environ.get(HOSTS_VARIABLE, "/etc/hosts"))
 
     def range(self) -> IPv4Network | None:

@@ -162,7 +162,7 @@ class Mended:
             group = _group(kept, call.params["TargetGroupArn"])
             targets = [{"Id": each["Id"], "Port": each.get("Port", group.port)} for each in call.params["Targets"]]
             for target in targets:
-                _check_target(group, target["Id"])
+                _check_target(group, target["Id"], target["Port"])
             for target in targets:
                 if target not in group.targets.values():
                     name = target["Id"]
@@ -204,7 +204,9 @@ def _group(kept: Any, arn: str) -> Any:
     return kept.target_groups[arn]
 
 
-def _check_target(group: Any, name: str) -> None:
+def _check_target(group: Any, name: str, port: int | None) -> None:
+    if port is not None and not 0 < port < 65536:
+        raise AwsError("ValidationError", f"The port '{port}' must be between 1 and 65535")
     if group.target_type == "ip" and not parse_ip(name):
         raise AwsError("ValidationError", f"The IP address '{name}' is not a valid IP address")
     if group.target_type == "instance":

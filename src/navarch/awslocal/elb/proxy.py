@@ -142,8 +142,9 @@ async def _opened(accepted: socket.socket, listener: Listener) -> Stream:
     tls, seconds = (
         (_context(listener.certificates), HANDSHAKE_SECONDS) if listener.protocol in ENCRYPTED else (None, None)
     )
-    transport, protocol = await loop.connect_accepted_socket(
-        lambda: asyncio.StreamReaderProtocol(reader), accepted, ssl=tls, ssl_handshake_timeout=seconds
+    protocol = asyncio.StreamReaderProtocol(reader)  # with TLS, uvloop returns another than it was given
+    transport, _ = await loop.connect_accepted_socket(
+        lambda: protocol, accepted, ssl=tls, ssl_handshake_timeout=seconds
     )
     return Stream(reader, asyncio.StreamWriter(cast(Any, transport), protocol, reader, loop))
 

@@ -165,7 +165,7 @@ class Pool:
             return health.ELSEWHERE
         except TimeoutError:
             return health.TIMED_OUT
-        except OSError:
+        except (OSError, OverflowError):  # moto takes any number for a port
             return health.FAILED
 
 
