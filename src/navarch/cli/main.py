@@ -51,6 +51,7 @@ SECTIONS = {
     "Parts, each by itself": {
         "apiserver": "Run an API server (and its store): needs no root.",
         "controller-manager": "Run the controllers.",
+        "cloud-controller-manager": "Run a cloud's controllers.",
         "scheduler": "Run the scheduler.",
         "kubelet": "Run the node agent.",
         "proxy": "Run the service proxy.",

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Collection
+
 from navarch.api import objects
 from navarch.api.well_known import TO_BE_DELETED
 from navarch.machinery.trees import get
@@ -10,9 +12,13 @@ from navarch.machinery.types import Obj
 EXCLUDED = "node.kubernetes.io/exclude-from-external-load-balancers"
 
 
-def wants_load_balancer(service: Obj) -> bool:
+def wants_load_balancer(service: Obj, classes: Collection[str] = ()) -> bool:
     """Whether the Service asks for a load balancer, and names no class of somebody else's."""
-    return service["spec"].get("type") == "LoadBalancer" and not service["spec"].get("loadBalancerClass")
+    return service["spec"].get("type") == "LoadBalancer" and not has_other_class(service, classes)
+
+
+def has_other_class(service: Obj, classes: Collection[str]) -> bool:
+    return (service["spec"].get("loadBalancerClass") or "") not in ("", *classes)
 
 
 def is_local(service: Obj) -> bool:

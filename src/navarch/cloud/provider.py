@@ -6,11 +6,11 @@ OSError, and is tried again with back-off.
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import NamedTuple, Protocol
+from typing import NamedTuple, Protocol, runtime_checkable
 
-from navarch.machinery.types import Obj
+from navarch.machinery.types import Key, Obj
 
 
 class LoadBalancer(NamedTuple):
@@ -20,6 +20,8 @@ class LoadBalancer(NamedTuple):
     """Why it has none, and what would help."""
     recheck_after: float | None = None
     """Seconds until the provider is to be asked again, though nothing has changed."""
+    warnings: Sequence[tuple[str, str]] = ()
+    """Reasons and messages of events."""
 
 
 class LoadBalancers(Protocol):
@@ -29,6 +31,18 @@ class LoadBalancers(Protocol):
 
     async def delete(self, service: Obj) -> None:
         """Deletes whatever there is of the Service's load balancer."""
+        ...
+
+
+@runtime_checkable
+class WatchfulLoadBalancers(Protocol):
+    """Load balancers that depend on more than their Services and the nodes."""
+
+    classes: Sequence[str]
+    """The values of `loadBalancerClass` that are served too."""
+
+    def on_stale(self, tell: Callable[[Key], None]) -> None:
+        """Is given a function that has a Service ensured again."""
         ...
 
 

@@ -7,14 +7,14 @@ when something has changed, or when it wished to be.
 from __future__ import annotations
 
 import math
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from typing import Any, NamedTuple
 
 from navarch.api import objects
 from navarch.api.well_known import LOAD_BALANCER_CLEANUP
 from navarch.client.resources import NODES, SERVICES
-from navarch.cloud.balanced import addresses_of, ingress_of, takes_traffic, wants_load_balancer
-from navarch.cloud.provider import LoadBalancer, Provider
+from navarch.cloud.balanced import addresses_of, has_other_class, ingress_of, takes_traffic, wants_load_balancer
+from navarch.cloud.provider import LoadBalancer, Provider, WatchfulLoadBalancers
 from navarch.controlloop.plan import Action, Caches, Patch, Plan, RecordEvent, Run, Watch
 from navarch.machinery.clock import World
 from navarch.machinery.types import Key, Obj, key_of
@@ -44,6 +44,8 @@ class Observed(NamedTuple):
     nodes: Sequence[Obj]
     ensured: Ensured | None
     moment: float
+    stale: bool = False
+    """The provider wishes to be asked again, or has failed halfway."""
 
 
 ENSURED, UPDATED = "EnsuredLoadBalancer", "UpdatedLoadBalancer"
@@ -61,6 +63,19 @@ class ServiceController:
         self.watches = (Watch(SERVICES, _service_keys, {"balanced": _balanced_index}), Watch(NODES, _node_keys))
         self._provider, self._balancers, self._world = provider.name, provider.load_balancers, world
         self._ensured: dict[Key, Ensured] = {}
+        self._stale: set[Key] = set()
+        self._classes = self._balancers.classes if isinstance(self._balancers, WatchfulLoadBalancers) else ()
+
+    def on_change(self, wake: Callable[[Key], None]) -> None:
+        def tell(key: Key) -> None:
+            self._stale.add(key)
+            wake(key)
+
+        if isinstance(self._balancers, WatchfulLoadBalancers):
+            self._balancers.on_stale(tell)
+
+    def forget(self, key: Key) -> None:
+        self._stale.discard(key)
 
     def observe(self, key: Key, caches: Caches) -> Observed | None:
         service, ensured = caches[SERVICES].get(key.namespace, key.name), self._ensured.get(key)
@@ -69,18 +84,21 @@ class ServiceController:
         if service is None or not (ensured or self._is_ours(service)):
             return None
         nodes = sorted(filter(takes_traffic, caches[NODES].list()), key=key_of)
-        return Observed(service, False, nodes, ensured, self._world.monotonic())
+        return Observed(service, False, nodes, ensured, self._world.monotonic(), key in self._stale)
 
     def _is_ours(self, service: Obj) -> bool:
-        if self._balancers is None or service["spec"].get("loadBalancerClass"):
+        if self._balancers is None or has_other_class(service, self._classes):
             return _has_finalizer(service) and objects.annotations_of(service).get(PROVIDER) == self._provider
-        return _has_finalizer(service) or _needs_balancer(service)
+        return _has_finalizer(service) or self._needs_balancer(service)
+
+    def _needs_balancer(self, service: Obj) -> bool:
+        return wants_load_balancer(service, self._classes) and not objects.is_deleting(service)
 
     def reconcile(self, observed: Observed, now: float) -> Plan:
-        service, gone, nodes, ensured, moment = observed
+        service, gone, nodes, ensured, moment, stale = observed
         if gone:
             return Plan([Run("delete", (service,))], requeue_after=0, reasons=["the Service is gone"])
-        if self._balancers is None or not _needs_balancer(service):
+        if self._balancers is None or not self._needs_balancer(service):
             return _clean_up(service)
         if not _has_finalizer(service) or objects.annotations_of(service).get(PROVIDER) != self._provider:
             guard = {"finalizers": [LOAD_BALANCER_CLEANUP], "annotations": {PROVIDER: self._provider}}
@@ -90,7 +108,7 @@ class ServiceController:
         if [*map(_target, nodes)] != [*map(_target, ensured.nodes)]:
             return _ask(observed, ensured.news or UPDATED)
         balancer = ensured.balancer
-        left = ensured.at + (balancer.recheck_after or math.inf) - moment
+        left = 0 if stale else ensured.at + (balancer.recheck_after or math.inf) - moment
         actions = _report(service, ensured, moment)
         if left <= 0 and not actions:
             return _ask(observed, "")
@@ -102,16 +120,25 @@ class ServiceController:
 
     async def ensure(self, service: Obj, nodes: Sequence[Obj], news: str) -> None:
         assert self._balancers
-        balancer, last = await self._balancers.ensure(service, nodes), self._ensured.get(key_of(service))
+        key = key_of(service)
+        self._stale.discard(key)
+        try:
+            balancer, last = await self._balancers.ensure(service, nodes), self._ensured.get(key)
+        except Exception:
+            self._stale.add(key)
+            raise
         if last is None or (last.balancer.ingress, last.balancer.pending) != (balancer.ingress, balancer.pending):
             news = ENSURED
+        elif balancer.warnings and balancer.warnings != last.balancer.warnings:
+            news = news or ENSURED
         now = self._world.monotonic()
-        self._ensured[key_of(service)] = Ensured(service, nodes, balancer, now, news, last.told_at if last else now)
+        self._ensured[key] = Ensured(service, nodes, balancer, now, news, last.told_at if last else now)
 
     def told(self, key: Key) -> None:
         self._ensured[key] = self._ensured[key]._replace(news="", told_at=self._world.monotonic())
 
     async def delete(self, service: Obj) -> None:
+        self._stale.add(key_of(service))  # if it fails halfway, the Service may come to want its load balancer back
         if self._balancers:
             await self._balancers.delete(service)
         self._ensured.pop(key_of(service), None)
@@ -138,6 +165,7 @@ def _report(service: Obj, ensured: Ensured, moment: float) -> list[Action]:
     if balancer.pending and (news or moment >= ensured.told_at + REMIND_SECONDS):
         actions += [_failure(service, balancer.pending), told]
     elif news:
+        actions += [RecordEvent(service, "Warning", *warning) for warning in balancer.warnings]
         actions += [RecordEvent(service, "Normal", news, MESSAGES[news]), told]
     return actions
 
@@ -167,8 +195,8 @@ def _has_finalizer(service: Obj) -> bool:
     return LOAD_BALANCER_CLEANUP in (service["metadata"].get("finalizers") or ())
 
 
-def _needs_balancer(service: Obj) -> bool:
-    return wants_load_balancer(service) and not objects.is_deleting(service)
+def _is_balanced(service: Obj) -> bool:
+    return service["spec"].get("type") == "LoadBalancer"
 
 
 def _request(service: Obj) -> object:
@@ -184,11 +212,11 @@ def _target(node: Obj | None) -> object:
 
 
 def _balanced_index(service: Obj) -> Iterable[str]:
-    return ("yes",) if wants_load_balancer(service) else ()
+    return ("yes",) if _is_balanced(service) else ()
 
 
 def _service_keys(old: Obj | None, new: Obj | None, caches: Caches) -> Iterable[Key]:
-    return {key_of(each) for each in (old, new) if each and (wants_load_balancer(each) or _has_finalizer(each))}
+    return {key_of(each) for each in (old, new) if each and (_is_balanced(each) or _has_finalizer(each))}
 
 
 def _node_keys(old: Obj | None, new: Obj | None, caches: Caches) -> Iterable[Key]:

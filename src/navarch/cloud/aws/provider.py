@@ -9,6 +9,9 @@ from typing import Any, TypeAlias
 from navarch.client.interface import Client
 from navarch.client.resources import NAMESPACES, NODES
 from navarch.cloud import manager
+from navarch.cloud.aws.balancers.keeper import Keeper
+from navarch.cloud.aws.balancers.sweeper import Sweeper
+from navarch.cloud.aws.balancers.wanted import PROXY_HEALTH_PORT
 from navarch.cloud.aws.controllers import CONTROLLERS, Context
 from navarch.cloud.aws.instances import Ec2Instances
 from navarch.cloud.aws.routes import VpcRoutes
@@ -24,19 +27,26 @@ class Aws:
 
     name = "aws"
 
-    def __init__(self, context: Context) -> None:
+    def __init__(self, context: Context, proxy_health_port: int) -> None:
         api, informers = context.api, context.informers
         self.instances = Ec2Instances(api)
         self.routes = VpcRoutes(api, informers[NODES], informers[NAMESPACES])
-        self.load_balancers = None
+        self.load_balancers = Keeper(api, self.instances, informers, context.world, proxy_health_port)
 
 
 def loops(
-    context: Context, pod_cidrs: Sequence[str], client_for: Callable[[str], Client], more: Sequence[Entry] = CONTROLLERS
+    context: Context,
+    pod_cidrs: Sequence[str],
+    client_for: Callable[[str], Client],
+    more: Sequence[Entry] = CONTROLLERS,
+    proxy_health_port: int = PROXY_HEALTH_PORT,
 ) -> list[ControllerLoop[Any]]:
     """Makes the loops, and does not start them. A controller that cannot be made holds up no other."""
     informers, world = context.informers, context.world
-    made = manager.loops(Aws(context), pod_cidrs, client_for, informers, world)
+    aws = Aws(context, proxy_health_port)
+    made = manager.loops(aws, pod_cidrs, client_for, informers, world)
+    sweeper = Sweeper(context.api, aws.load_balancers, world)
+    made.append(manager.loop(sweeper, "service-controller", client_for, informers, world))
     for make, account in more:
         try:
             made.append(manager.loop(make(context), account, client_for, informers, world))

@@ -35,7 +35,11 @@ async def run(
     try:
         metrics.include(api.metrics)
         loops = provider.loops(
-            Context(api, running.informers, world), config.spec.pod_cidrs, client_for, ALL_CONTROLLERS
+            Context(api, running.informers, world),
+            config.spec.pod_cidrs,
+            client_for,
+            ALL_CONTROLLERS,
+            proxy_health_port=config.layout.proxy_health_port,
         )
         running.loops.update({loop.name: loop for loop in loops})
         await asyncio.gather(*(loop.start() for loop in loops))
