@@ -9,12 +9,13 @@ from pathlib import Path
 from typing import Protocol, TypeAlias, TypeVar
 
 from navarch.cloud.aws.api import AwsApi
+from navarch.cloud.aws.spec import BOX_ACCOUNT
 from navarch.http.messages import Request, Response
 from navarch.machinery.clock import World
 from navarch.machinery.types import Obj
 from navarch.node.layout import MachineLayout
 
-ACCOUNT = "123456789012"
+ACCOUNT = BOX_ACCOUNT
 T = TypeVar("T")
 P = TypeVar("P", bound="Part")
 

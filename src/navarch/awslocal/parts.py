@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from navarch.awslocal.ecr.registry import Registry
 from navarch.awslocal.eks.part import Eks
 from navarch.awslocal.elb.part import LoadBalancers
 from navarch.awslocal.identity.eks_access import EksAccess
@@ -19,4 +20,5 @@ PARTS: tuple[type[Part], ...] = (
     Limits,
     LoadBalancers,
     Eks,
+    Registry,
 )

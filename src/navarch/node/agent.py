@@ -34,7 +34,7 @@ from navarch.machinery.trees import get
 from navarch.netpol.enforcer import Enforcer, EnforcerConfig
 from navarch.netpol.rules import Settings
 from navarch.network.pod_network import PodNetwork
-from navarch.node import firewall, hardening, preload, renumbering, runtime, shims
+from navarch.node import ecr, firewall, hardening, preload, renumbering, runtime, shims
 from navarch.node.config import STARTED, NodeConfig
 from navarch.node.gateway import Gateway
 from navarch.node.identity import IdentityFiles
@@ -92,6 +92,8 @@ def kubelet_config(node: NodeConfig, node_ips: tuple[str, ...]) -> KubeletConfig
         made = replace(made, credential_providers=credential_providers.read(providers, layout.credential_providers))
     if node.launch:
         made = _launched(made, node.launch)
+    if aws := node.spec.aws:
+        made = replace(made, credential_providers=[*made.credential_providers, ecr.credential_provider(aws, layout)])
     return hardening.hardened(made) if node.spec.hardened else made
 
 
@@ -214,6 +216,8 @@ class Node:
         layout = self._config.layout
         if self._config.spec.hardened:
             hardening.close_files(layout)
+        if aws := self._config.spec.aws:
+            ecr.lead_to_box(aws, layout)
         await self._network.guard()
         self._tasks.append(asyncio.create_task(self._follow_address()))
         config = self._config

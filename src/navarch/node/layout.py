@@ -208,6 +208,11 @@ class MachineLayout:
         return self.state_root / self.name / "credential-providers"
 
     @property
+    def aws_credentials(self) -> Path:
+        """The cluster's key to AWS, where no instance's role gives it one."""
+        return self.state_root / self.name / "aws" / "credentials"
+
+    @property
     def registries(self) -> Path:
         """containerd's hosts.toml of each registry."""
         return self.state_root / self.name / "registries"

@@ -3,6 +3,9 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
+from urllib.parse import urlsplit
+
+BOX_ACCOUNT = "123456789012"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -14,3 +17,8 @@ class AwsSpec:
     """The URL that answers for all services; empty on AWS itself."""
     issuer: str = ""
     """The URL by which IAM knows the cluster's service account tokens; empty where it does not."""
+
+
+def box_registry(endpoint: str) -> str:
+    """Returns the name of a box's registry on its machine. Clients such as Docker speak plain HTTP only to `localhost`."""
+    return f"localhost:{urlsplit(endpoint).port}"

@@ -1,0 +1,1 @@
+"""ECR with layers: moto keeps repositories and manifests, and a registry here serves them with their blobs."""
