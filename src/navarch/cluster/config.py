@@ -174,13 +174,14 @@ class ClusterConfig:
     @property
     def nodes(self) -> list[NodeConfig]:
         """The nodes on this machine; the first is the machine itself."""
+        may_grow = self.spec.aws and self.spec.aws.endpoint  # so that a node group's first node restarts no other
         first = NodeConfig(
             name=self.node_name,
             server=url(LOOPBACK, self.api_port),
             spec=self.spec,
             layout=self.layout,
             node_ips=self.node_ips,
-            link_cidrs=self.link_cidrs if self.local_nodes else (),
+            link_cidrs=self.link_cidrs if self.local_nodes or may_grow else (),
             launch=self.launch(1),
         )
         return [first, *map(self.local_node, self.local_nodes)]

@@ -17,7 +17,8 @@ from navarch.awslocal.eks.records import Cluster
 from navarch.cloud.aws.spec import AwsSpec
 from navarch.cluster import drain, lifecycle, local_nodes, options, pki, processes, state
 from navarch.cluster.adminapi import AdminApi
-from navarch.cluster.aws.box import AccessKey, credentials_file
+from navarch.cluster.aws import box
+from navarch.cluster.aws.identity import access
 from navarch.cluster.config import ClusterConfig
 from navarch.cluster.errors import ClusterError
 from navarch.cluster.lifecycle import CONTROL_PLANE_ROLE
@@ -77,6 +78,8 @@ def take_down(place: MachineLayout, keep_data: bool) -> None:
 
 
 def _created(job: Job) -> ClusterConfig:
+    from navarch.awslocal.identity import clusters  # lazily: new nodes do without
+
     home = state.load(job.home)
     if not (home and home.spec.aws):
         raise ClusterError("the cluster of the box is gone")
@@ -88,12 +91,21 @@ def _created(job: Job) -> ClusterConfig:
         ip_family="ipv4",
     )
     config = options.created(job.place, asked)
-    aws = AwsSpec(region=job.cluster.region, cluster=job.cluster.name, endpoint=home.spec.aws.endpoint)
+    cluster, endpoint = job.cluster, home.spec.aws.endpoint
+    issuer = box.issuer_of(endpoint, config.name)
+    aws = AwsSpec(region=cluster.region, cluster=cluster.name, endpoint=endpoint, issuer=issuer)
     config = replace(config, spec=replace(config.spec, aws=aws), launches=(GATEWAY,))
     private_folder(job.place.state)
-    AccessKey.read(credentials_file(job.home.state)).write(credentials_file(job.place.state))
+    clusters.prepare(box.folder(job.home), job.place.state, cluster.name, _first_access(cluster))
     state.save(config)
     return config
+
+
+def _first_access(cluster: Cluster) -> access.Access:
+    asked = cluster.given["accessConfig"]
+    if asked["bootstrapClusterCreatorAdminPermissions"]:
+        return access.of_creator(cluster.creator, cluster.created, asked["authenticationMode"])
+    return access.Access(mode=asked["authenticationMode"])
 
 
 def _change_nodes(config: ClusterConfig, order: Order) -> None:

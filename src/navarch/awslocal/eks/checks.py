@@ -8,6 +8,7 @@ from collections.abc import Mapping, Sequence
 from navarch.api import releases
 from navarch.awslocal.eks.plan import EFFECTS
 from navarch.cloud.aws.api import AwsError
+from navarch.cluster.aws.identity.access import API, BOTH, CONFIG_MAP
 from navarch.machinery import names
 from navarch.machinery.types import Obj
 
@@ -23,6 +24,7 @@ GROUP_DEFAULTS: Obj = {
     "diskSize": 20,
     "updateConfig": {"maxUnavailable": 1},
 }
+ACCESS: Obj = {"authenticationMode": BOTH, "bootstrapClusterCreatorAdminPermissions": True}
 SCALING = {"minSize": 1, "maxSize": 2, "desiredSize": 2}
 
 
@@ -101,6 +103,22 @@ def taints(current: Sequence[Obj], added: Sequence[Obj], removed: Sequence[Obj] 
 def _pair(what: str, key: str, value: str) -> None:
     if problems := [*names.qualified_name(key), *names.label_value(value)]:
         raise invalid(f"{what} {key}={value} is invalid: {problems[0]}")
+
+
+def new_cluster(params: Obj) -> Obj:
+    """Returns the parameters of CreateCluster with their defaults."""
+    name(params.get("name"), "name", 100)
+    role(params.get("roleArn"), "roleArn")
+    if params.get("kubernetesNetworkConfig") not in (None, {}, {"ipFamily": "ipv4"}):
+        raise invalid("kubernetesNetworkConfig: the box chooses ranges of IPv4 that are free on this machine")
+    access = ACCESS | (params.get("accessConfig") or {})
+    if access["authenticationMode"] not in (API, BOTH, CONFIG_MAP):
+        raise invalid(f"authenticationMode is one of {API}, {BOTH}, {CONFIG_MAP}")
+    return params | {
+        "version": version(params.get("version", releases.DEFAULT)),
+        "accessConfig": access,
+        "tags": tags(params.get("tags") or {}),
+    }
 
 
 def new_group(params: Obj) -> Obj:

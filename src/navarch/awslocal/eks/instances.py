@@ -23,6 +23,8 @@ from navarch.host.hostname import family
 
 OWN_TYPE = "m5.large"
 """The type of the nodes that `navarch up` makes."""
+KEPT = 50
+"""So many terminated instances of nodes can still be described."""
 
 
 class Instance(instances.Instance):
@@ -94,6 +96,20 @@ def carry_out(cluster: Cluster, plan: Seating) -> None:
             instance.disable_api_termination = False
             ec2.terminate_instances([instance.id])
         instance.cluster = ""
+    _forget_old(ec2, cluster.region)
+
+
+def _forget_old(ec2: Any, region: str) -> None:
+    """moto keeps terminated instances for ever, and each write to EC2 would take longer as node groups grow and shrink."""
+    released = [each for each in _instances(region) if isinstance(each, Instance) and not each.cluster]
+    old = {each.id for each in released[:-KEPT]}
+    for reservation in list(ec2.reservations.values()):
+        for instance in [each for each in reservation.instances if each.id in old]:
+            reservation.instances.remove(instance)
+            ec2.tags.pop(instance.id, None)
+            ec2.enis.pop(instance.nics[0].id, None)
+        if not reservation.instances:
+            del ec2.reservations[reservation.id]
 
 
 def _launched(ec2: Any, cluster: Cluster, seat: Seat) -> Any:

@@ -156,7 +156,7 @@ class Keeper:
 
     async def _keep(self, cluster: Cluster) -> None:
         work, config = self.work_of(cluster), self.config_of(cluster)
-        if config is None and cluster.status in (ACTIVE, UPDATING):
+        if cluster.place and config is None and cluster.status in (ACTIVE, UPDATING):
             self._fail(cluster, f"it was taken off the machine: navarch down --name {cluster.place}")
         if not cluster.security_group and cluster.status not in (DELETING, FAILED):
             cluster.security_group = await resources.prepare(self._box.api_in(cluster.region), cluster)

@@ -101,14 +101,8 @@ class Eks(Part):
         return {"cluster": views.cluster(cluster, self.keeper.config_of(cluster))}
 
     async def _create_cluster(self, call: Call) -> Obj:
-        params, records, world = call.params, self.keeper.records, self.box.world
-        name = checks.name(params.get("name"), "name", 100)
-        checks.role(params.get("roleArn"), "roleArn")
-        version = checks.version(params.get("version", releases.DEFAULT))
-        if (params.get("kubernetesNetworkConfig") or {}).keys() - {"ipFamily"} or _family(params) != "ipv4":
-            raise checks.invalid(
-                "kubernetesNetworkConfig: the box chooses ranges of IPv4 that are free on this machine"
-            )
+        params, records, world = checks.new_cluster(call.params), self.keeper.records, self.box.world
+        name = params["name"]
         if found := records.clusters.get((call.region, name)):
             if _is_repeated(found.given, params):
                 return self._shown(found)
@@ -123,10 +117,10 @@ class Eks(Part):
             name=name,
             region=call.region,
             place=f"eks-{re.sub('[^a-z0-9]', '', name.lower())[:10]}-{world.suffix()}",
-            version=version,
+            version=params["version"],
             created=world.now(),
             creator=call.caller,
-            given=params | {"tags": checks.tags(params.get("tags") or {})},
+            given=params,
             vpc=vpc,
             subnets=subnets,
         )
@@ -181,9 +175,8 @@ class Eks(Part):
         for cluster in list(self.keeper.records.clusters.values()):
             found = (await self.keeper.survey(cluster)).groups
             for other in (other for other in cluster.groups.values() if other is not group):
-                desired += (found[other.name].scaling if other.name in found else other.given["scalingConfig"])[
-                    "desiredSize"
-                ]
+                scaling = found[other.name].scaling if other.name in found else other.given["scalingConfig"]
+                desired += scaling["desiredSize"]
         return desired <= MAX_NODES
 
     async def _create_group(self, call: Call) -> Obj:
@@ -309,11 +302,6 @@ class Eks(Part):
             self.keeper.records.save(cluster)
             return {}
         raise AwsError("NotFoundException", f"No resource found for ARN: {arn}", 404)
-
-
-def _family(params: Obj) -> str:
-    network: Obj = params.get("kubernetesNetworkConfig") or {}
-    return network.get("ipFamily", "ipv4")
 
 
 def _is_repeated(first: Obj, again: Obj) -> bool:

@@ -11,6 +11,7 @@ from navarch import KUBERNETES_VERSION
 from navarch.api import releases
 from navarch.awslocal.eks.records import ACTIVE, CREATING, Cluster, NodeGroup, Update
 from navarch.cluster import kubeconfig, pki
+from navarch.cluster.aws.identity.access import BOTH
 from navarch.cluster.config import ClusterConfig
 from navarch.machinery.types import Obj
 
@@ -40,7 +41,7 @@ def cluster(kept: Cluster, config: ClusterConfig | None) -> Obj:
         "status": kept.status,
         "health": {"issues": issues},
         "resourcesVpcConfig": network,
-        "accessConfig": {"authenticationMode": "API_AND_CONFIG_MAP"},
+        "accessConfig": kept.given.get("accessConfig") or {"authenticationMode": BOTH},
         "certificateAuthority": {},
     }
     if config and kept.status != CREATING:
