@@ -82,7 +82,7 @@ def child(node: NodeConfig, name: str) -> Child:
 
 MEMBERS = tuple(numbered(ETCD, number + 1) for number in range(MAX_PLANES))
 PLANES = tuple(numbered(CONTROL_PLANE, number + 1) for number in range(MAX_PLANES))
-PERSONAL = re.compile(r"TMPDIR|KUBECONFIG|SUDO_.*|SSH_.*|XDG_.*|LC_.*|LANG(UAGE)?|TZ|NAVARCH_.*")
+PERSONAL = re.compile(r"TMPDIR|KUBECONFIG|SUDO_.*|SSH_.*|XDG_.*|LC_.*|LANG(UAGE)?|TZ|NAVARCH_(?!HOSTS_FILE$).*")
 """What a person's session has in its environment, and processes that outlive it must not."""
 
 
