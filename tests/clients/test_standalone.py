@@ -82,6 +82,24 @@ def test_a_part_tells_its_metrics_to_whom_the_server_lets(processes: Processes, 
         told("/metrics")
 
 
+def test_the_cloud_controller_manager_leads_and_tells_that_aws_is_away(
+    processes: Processes, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    for name in ("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"):
+        monkeypatch.setenv(name, "none")
+    processes.api_server()
+    node = {"apiVersion": "v1", "kind": "Node", "metadata": {"name": "i-0123456789abcdef0"}}
+    processes.kubectl("apply", "-f", "-", input=json.dumps(node))
+    cloud = ("--cloud-provider", "aws", "--region", "us-east-1", "--endpoint-url", f"http://127.0.0.1:{free_port()}")
+    own = ("--kubeconfig", str(processes.kubeconfig), "--secure-port", "0")
+    manager = processes.start("cloud-controller-manager", *cloud, *own)
+    wait_for("it tells", lambda: "EndpointConnectionError" in processes.kubectl("get", "events"), 60)
+    lease = processes.get("lease", "cloud-controller-manager", "-n", "kube-system")
+    assert lease["spec"]["holderIdentity"].endswith(f"_{manager.pid}")
+    manager.terminate()
+    assert manager.wait(15) == 0
+
+
 COREDNS = """
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole

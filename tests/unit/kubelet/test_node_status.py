@@ -56,3 +56,10 @@ def test_heartbeats_alone_are_no_change() -> None:
 def test_conditions_of_others_are_kept() -> None:
     old = {"conditions": [{"type": "NetworkUnavailable", "status": "False"}]}
     assert condition(node_status.status(old, facts(), 0.0), "NetworkUnavailable")["status"] == "False"
+
+
+def test_addresses_that_a_cloud_has_added_stay() -> None:
+    own = node_status.status({}, facts(), 0.0)["addresses"]
+    old = {"addresses": [own[0], {"type": "InternalDNS", "address": "n.internal"}, own[1]]}
+    assert node_status.status(old, facts(has_cloud=True), 0.0)["addresses"] == old["addresses"]
+    assert node_status.status(old, facts(), 0.0)["addresses"] == own
