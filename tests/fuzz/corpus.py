@@ -186,6 +186,9 @@ def inputs() -> dict[str, list[bytes]]:
         "spdy": _spdy(),
         "websocket": _websocket(),
         "xds": _xds(),
+        "aws-token": [
+            b"Action=GetCallerIdentity&X-Amz-Date=20231114T221320Z&X-Amz-Expires=60&X-Amz-SignedHeaders=x-k8s-aws-id"
+        ],
     }
     for name, found in FOUND.items():
         made[name].extend(found)

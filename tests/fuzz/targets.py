@@ -15,6 +15,7 @@ from tests.support.requests import Connection
 from navarch.api import scheme
 from navarch.api.kind import Kind, Version
 from navarch.apiserver import codec
+from navarch.apiserver.auth.authenticators import BadToken
 from navarch.apiserver.call import Call
 from navarch.apiserver.endpoints import options
 from navarch.apiserver.endpoints.patch_body import read_patch
@@ -22,6 +23,7 @@ from navarch.apiserver.field_manager import FieldManager
 from navarch.apiserver.negotiate import PROTOBUF, accepted, read_body
 from navarch.apiserver.registry.list_watch import decode_continue
 from navarch.apiserver.request import Request, User
+from navarch.cluster.aws.identity import login
 from navarch.dns import answers, corefile, wire
 from navarch.http.spdy import Session
 from navarch.ingress.xds.snapshot import TYPES, Resource
@@ -279,6 +281,14 @@ def xds_request(data: bytes) -> None:
         list(stream.respond({kind: {"a": Resource({}, "1", b"")} for kind in TYPES}))
 
 
+def aws_token(data: bytes) -> None:
+    """The bytes are the query of a token's URL."""
+    host = "https://sts.amazonaws.com"
+    token = login.PREFIX + base64.urlsafe_b64encode(f"{host}/?".encode() + data).decode()
+    with suppress(BadToken):
+        login.read_token(token, frozenset({host}), 0)
+
+
 TARGETS: dict[str, Target] = {
     "json": json_body,
     "yaml": yaml_body,
@@ -299,6 +309,7 @@ TARGETS: dict[str, Target] = {
     "spdy": spdy,
     "websocket": websocket,
     "xds": xds_request,
+    "aws-token": aws_token,
 }
 
 

@@ -230,6 +230,8 @@ async def test_a_service_account_gets_its_role_and_no_other_token_does(scene: Sc
     await scene.admin.call(
         "iam", "create_open_id_connect_provider", Url=scene.issuer, ClientIDList=["sts.amazonaws.com"]
     )
+    uncut = {"OpenIDConnectProviderArn": f"{IAM}oidc-provider/{scene.issuer}"}
+    assert (await scene.admin.call("iam", "get_open_id_connect_provider", **uncut))["Url"] == provider
     pod = await scene.assume(role, good)
     assert (await pod.call("sts", "get_caller_identity"))["Arn"] == f"arn:aws:sts::{ACCOUNT}:assumed-role/app/pod"
     assert await code_of(pod.call("dynamodb", "scan", TableName="mine")) == "ResourceNotFoundException"

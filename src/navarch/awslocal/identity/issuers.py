@@ -3,16 +3,26 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Awaitable
+from collections.abc import Awaitable, Mapping
 
 import orjson
 
 from navarch.awslocal.identity import clusters
-from navarch.awslocal.interface import Part
+from navarch.awslocal.interface import Call, Operation, Part
 from navarch.http.messages import Request, Response
+from navarch.machinery.types import Obj
 
 
 class Issuers(Part):
+    def operations(self) -> Mapping[tuple[str, str], Operation]:
+        return {("iam", f"{verb}OpenIDConnectProvider"): self._of_provider for verb in ("Get", "Delete")}
+
+    async def _of_provider(self, call: Call) -> Obj:
+        """Scripts that are made for AWS cut only `https://` off an issuer, to get its provider's ARN."""
+        arn = call.params["OpenIDConnectProviderArn"]
+        call.params["OpenIDConnectProviderArn"] = arn.replace(":oidc-provider/http://", ":oidc-provider/")
+        return await self.box.forward(call)
+
     def serve(self, request: Request) -> Awaitable[Response] | None:
         """No bucket can be called `id`: it is too short."""
         return self._document(request.path) if request.method == "GET" and request.path.startswith("/id/") else None

@@ -1,4 +1,4 @@
-"""Users and roles with their policies, read from moto. What takes no principal runs on moto's thread."""
+"""Users and roles with their policies. The functions here read them from moto, on its thread."""
 
 from __future__ import annotations
 
