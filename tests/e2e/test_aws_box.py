@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import os
 import signal
+import sys
 from collections.abc import Generator
 from pathlib import Path
 from typing import Any
@@ -46,6 +47,40 @@ def test_the_machine_and_the_pods_of_all_nodes_reach_the_box(boxed: Cluster) -> 
         wait_for(name, lambda name=name: boxed.get("pod", name)["status"]["phase"] == "Succeeded")
     assert "AWS in a box" in boxed.navarch("status").stdout
     assert "--cloud: cluster" in boxed.navarch("up", "--cloud", "aws", check=False).stderr
+
+
+def test_a_pod_reaches_dynamodb_with_its_role_and_the_administrator_logs_in(boxed: Cluster, tmp_path: Path) -> None:
+    issuer = aws(boxed, "eks", "describe-cluster", "--name", boxed.name)["cluster"]["identity"]["oidc"]["issuer"]
+    made = aws(
+        boxed, "iam", "create-open-id-connect-provider", "--url", issuer, "--client-id-list", "sts.amazonaws.com"
+    )
+    allow = {"Effect": "Allow", "Action": "sts:AssumeRoleWithWebIdentity"}
+    trust = {
+        "Version": "2012-10-17",
+        "Statement": [allow | {"Principal": {"Federated": made["OpenIDConnectProviderArn"]}}],
+    }
+    role = aws(boxed, "iam", "create-role", "--role-name", "reader", "--assume-role-policy-document", json.dumps(trust))
+    policy = "arn:aws:iam::aws:policy/AmazonDynamoDBReadOnlyAccess"
+    aws(boxed, "iam", "attach-role-policy", "--role-name", "reader", "--policy-arn", policy)
+    program = (
+        "import boto3; db = boto3.client('dynamodb'); print(list(db.list_tables())); db.delete_table(TableName='any')"
+    )
+    lent = [path for path in {"/usr", "/lib", "/lib64", sys.base_prefix, sys.prefix} if os.path.exists(path)]
+    mounts = [{"name": f"v{number}", "mountPath": path, "readOnly": True} for number, path in enumerate(lent)]
+    container = {"name": "app", "image": "busybox", "command": [sys.executable, "-c", program], "volumeMounts": mounts}
+    volumes = [{"name": each["name"], "hostPath": {"path": each["mountPath"]}} for each in mounts]
+    spec = {"serviceAccountName": "reader", "restartPolicy": "Never", "containers": [container], "volumes": volumes}
+    metadata = {"name": "reader", "annotations": {"eks.amazonaws.com/role-arn": role["Role"]["Arn"]}}
+    boxed.apply(
+        {"apiVersion": "v1", "kind": "ServiceAccount", "metadata": metadata},
+        {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "reader"}, "spec": spec},
+    )
+    kubeconfig = "--kubeconfig", str(tmp_path / "kubeconfig")
+    run(str(BIN / "aws"), "eks", "update-kubeconfig", "--name", boxed.name, *kubeconfig, env=boxed.environment)
+    wait_for("the pod has ended", lambda: boxed.get("pod", "reader")["status"]["phase"] == "Failed", 120)
+    said = boxed.kubectl("logs", "reader", *kubeconfig).stdout
+    assert "TableNames" in said, said
+    assert "is not authorized to perform: dynamodb:DeleteTable" in said
 
 
 def test_what_the_box_has_answered_outlasts_a_kill_and_down(boxed: Cluster) -> None:

@@ -103,7 +103,11 @@ def test_wildcards(pattern: str, text: str) -> None:
         ),
         ("dynamodb TransactWriteItems", {"TransactItems": [{"Delete": {"TableName": "t"}}]}, ["DeleteItem table/t"]),
         ("dynamodb PutItem", {}, ["PutItem None"]),
-        ("s3 CopyObject", {"Bucket": "b", "Key": "k", "CopySource": "/c/a%20b"}, ["PutObject b/k", "GetObject c/a b"]),
+        (
+            "s3 CopyObject",
+            {"Bucket": "b", "Key": "k", "CopySource": "//x/c/a%20b"},
+            ["PutObject b/k", "GetObject c/a b"],
+        ),
         ("s3 DeleteObjects", {"Bucket": "b", "Delete": {"Objects": [{"Key": "k"}]}}, ["DeleteObject b/k"]),
         ("s3 HeadObject", {"Bucket": "b", "Key": "k", "VersionId": "1"}, ["GetObjectVersion b/k"]),
         ("sqs SendMessageBatch", {"QueueUrl": "http://box/1/q"}, ["SendMessage q"]),

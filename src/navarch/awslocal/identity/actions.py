@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 from typing import Any, NamedTuple
-from urllib.parse import unquote
+from urllib.parse import unquote, urlparse
 
 from navarch.awslocal.identity.policy import Context
 from navarch.awslocal.interface import ACCOUNT
@@ -80,7 +80,7 @@ def needs(asked: Asked) -> list[Need]:
     """Returns at least one. Parameters that are missing or malformed leave the resource unknown."""
     try:
         return list(RULES.get(asked.service, _other)(asked)) or [asked.on(None)]
-    except (KeyError, TypeError, AttributeError):
+    except (KeyError, TypeError, ValueError, AttributeError):
         return [asked.on(None)]
 
 
@@ -127,8 +127,8 @@ def _s3(asked: Asked) -> Iterator[Need]:
         context = {f"s3:{name.lower()}": (params[name],) if name in params else () for name in ("Prefix", "Delimiter")}
         yield Need(f"s3:{action}", f"arn:aws:s3:::{params['Bucket']}", context)
     if source := params.get("CopySource"):
-        key, _, version = source.partition("?")
-        yield on("GetObject", unquote(key).lstrip("/"), version)
+        url = urlparse(source)  # as moto reads it
+        yield on("GetObject", unquote(url.path).lstrip("/"), url.query)
 
 
 def _sqs(asked: Asked) -> Iterator[Need]:
