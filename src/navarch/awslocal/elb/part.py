@@ -98,18 +98,10 @@ class LoadBalancers(Part):
         async with self._creating:
             if not is_classic and (answer := await self._mended.same_balancer(call)):
                 return answer
-            address = await self.box.in_moto(partial(_free_address, self.machine.range()))
-            answer = await self.box.forward(call)
-            dns_name = box_names.name_of("internal-" * (given["Scheme"] == "internal") + name, call.region, address)
-            created = answer if is_classic else answer["LoadBalancers"][0]
-            key = await self.box.in_moto(
-                partial(_rename, call, created.get("LoadBalancerArn", name), dns_name), call.service
-            )
-        created["DNSName"] = dns_name
+            make = partial(_make, call, name, self.machine.range(), self.box.endpoint)
+            answer = await self.box.in_moto(make, call.service)
         if is_classic:
             await self._classic.complete(call)
-        else:
-            created["LoadBalancerArn"] = key
         await self.settle()
         return answer
 
@@ -151,15 +143,22 @@ def _free_address(cidr: IPv4Network | None) -> str:
     raise AwsError("TooManyLoadBalancers", "The cluster's range for load balancers has no free IPv4 address")
 
 
-def _rename(call: Call, key: str, dns_name: str) -> str:
-    """Gives a new load balancer its name, and a Network Load Balancer the ARN of one. Returns its key."""
-    kept = reading.backend(call.service, call.region)
+def _make(call: Call, name: str, cidr: IPv4Network | None, endpoint: str) -> Obj:
+    """Has moto make a load balancer, and names it in the same step, so that nobody sees the name of AWS that moto gives.
+
+    A Network Load Balancer also gets the ARN of one."""
+    from navarch.awslocal.core import wire
+
+    label = "internal-" * (call.params["Scheme"] == "internal") + name
+    dns_name = box_names.name_of(label, call.region, _free_address(cidr))
+    answer = wire.forward(call.service, call.operation, call.params, call.region, call.request, endpoint)
+    created = answer.get("LoadBalancers", [answer])[0]
+    kept, key = reading.backend(call.service, call.region), created.get("LoadBalancerArn", name)
     balancer = kept.load_balancers[key]
-    balancer.dns_name = dns_name
-    if call.params.get("Type") != "network":
-        return key
-    balancer.arn = key.replace(":loadbalancer/app/", ":loadbalancer/net/")
-    kept.load_balancers[balancer.arn] = kept.load_balancers.pop(key)
-    kept.tagging_service.delete_all_tags_for_resource(key)
-    kept.tagging_service.tag_resource(balancer.arn, call.params.get("Tags"))
-    return balancer.arn
+    created["DNSName"] = balancer.dns_name = dns_name
+    if call.params.get("Type") == "network":
+        created["LoadBalancerArn"] = balancer.arn = key.replace(":loadbalancer/app/", ":loadbalancer/net/")
+        kept.load_balancers[balancer.arn] = kept.load_balancers.pop(key)
+        kept.tagging_service.delete_all_tags_for_resource(key)
+        kept.tagging_service.tag_resource(balancer.arn, call.params.get("Tags"))
+    return answer
