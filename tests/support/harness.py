@@ -120,9 +120,8 @@ class Cluster:
         self.resolv_conf = resolv_conf
         self.kubeconfig = directory / "kubeconfig"
         self.environment = {**os.environ, "KUBECONFIG": str(self.kubeconfig), "PATH": f"{BIN}:{os.environ['PATH']}"}
-        self.hosts_file = self.kubeconfig.with_name("hosts")
+        self.hosts_file = directory / "state" / ".hosts"
         """Where the names of a box's load balancers go, in place of the machine's /etc/hosts."""
-        self.environment["NAVARCH_HOSTS_FILE"] = str(self.hosts_file)
         self.place = MachineLayout(name=name, state_root=directory / "state", run_root=directory / "run")
         self.places = ["--state-root", str(directory / "state"), "--run-root", str(directory / "run")]
 
@@ -179,4 +178,6 @@ def new_cluster(name: str, directory: Path, archives: Path, name_server: str = "
     (directory / "state" / "images").symlink_to(archives)
     resolv_conf = directory / "resolv.conf"
     resolv_conf.write_text(f"nameserver {name_server}\n")
-    return Cluster(name, directory, resolv_conf)
+    made = Cluster(name, directory, resolv_conf)
+    made.hosts_file.touch()
+    return made

@@ -17,8 +17,8 @@ from navarch.cluster import state
 from navarch.cluster.config import LOOPBACK, ClusterConfig
 from navarch.kernel import addresses, iproute
 
-HOSTS_VARIABLE = "NAVARCH_HOSTS_FILE"
-"""Names a file that takes the place of /etc/hosts."""
+HOSTS, OWN_HOSTS = Path("/etc/hosts"), ".hosts"
+"""Where the state root has a file of the second name, it takes the place of the first."""
 
 
 def with_names(text: bytes, owner: str, names: Mapping[str, str]) -> bytes:
@@ -60,7 +60,8 @@ class Machine:
     def hosts(self) -> Path:
         if self._box.place is None:
             return self._box.folder / "hosts"
-        return Path(os.environ.get(HOSTS_VARIABLE, "/etc/hosts"))
+        own = self._box.place.state_root / OWN_HOSTS
+        return own if own.exists() else HOSTS
 
     def range(self) -> IPv4Network | None:
         """Returns the addresses for load balancers; None where the cluster has none of IPv4."""
