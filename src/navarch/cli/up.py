@@ -81,6 +81,7 @@ from navarch.node.layout import MAX_PLANES
     help="Load balancers, volumes and roles come from AWS, or from a box on this machine that stands for it. [default: none]",
 )
 @click.option("--aws-region", metavar="REGION", help="With --cloud. [default: AWS_REGION; in the box, else us-east-1]")
+@click.option("--aws-issuer", metavar="URL", help="With --cloud aws: where the cluster's OIDC documents are public.")
 @click.option("--encrypted/--no-encrypted", help="Encrypt the pod network between nodes, with WireGuard.")
 @click.option("--hardened/--no-hardened", help="Follow the CIS benchmark: Pod Security `baseline`, seccomp, and more.")
 @machine_options

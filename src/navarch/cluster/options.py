@@ -15,7 +15,7 @@ from navarch.cloud.aws.spec import AwsSpec
 from navarch.cloud.nocloud.pool import Pool
 from navarch.cluster import ranges, state
 from navarch.cluster.aws.box import issuer_of
-from navarch.cluster.config import EMBEDDED, OWN_ETCD, ClusterConfig
+from navarch.cluster.config import AWS, EMBEDDED, OWN_ETCD, ClusterConfig
 from navarch.cluster.errors import ClusterError
 from navarch.host import hostname, ports
 from navarch.host.platform import program
@@ -31,7 +31,7 @@ FAMILIES = {"ipv4": (4,), "ipv6": (6,), "dual": (4, 6)}
 class Options:
     """The options of `navarch up`.
 
-    None keeps a setting, or takes the default in a new cluster. But for the last four, each sets the field of its name in the
+    None keeps a setting, or takes the default in a new cluster. But for the last five, each sets the field of its name in the
     configuration, its spec or its layout."""
 
     api_port: int | None = None
@@ -56,6 +56,7 @@ class Options:
     envoy: str | None = None
     cloud: str | None = None
     aws_region: str | None = None
+    aws_issuer: str | None = None
     ip_family: str | None = None
     nodes: int | None = None
     old_store_is_gone: bool = False
@@ -71,7 +72,7 @@ def created(place: MachineLayout, options: Options = Options()) -> ClusterConfig
         config.spec, pod_cidrs=chosen.pods, service_cidrs=chosen.services, load_balancer_cidrs=chosen.load_balancers
     )
     config = replace(config, spec=spec, link_cidrs=chosen.link)
-    config = _in_cloud(config, options.aws_region)
+    config = _in_cloud(config, options.aws_region, options.aws_issuer or "")
     _judge_pool(config)
     if options.api_port is None:
         return balanced(replace(config, api_port=_free_port(FIRST_API_PORT + layout.index, config.bind_address)))
@@ -79,8 +80,10 @@ def created(place: MachineLayout, options: Options = Options()) -> ClusterConfig
     return balanced(config)
 
 
-def _in_cloud(config: ClusterConfig, region: str | None) -> ClusterConfig:
+def _in_cloud(config: ClusterConfig, region: str | None, issuer: str) -> ClusterConfig:
     """Returns a new cluster's configuration with its place in AWS, where it is to have one."""
+    if issuer and (config.cloud != AWS or not issuer.startswith("https://")):
+        raise ClusterError("--aws-issuer: it is an https:// URL, and goes with --cloud aws")
     if not config.cloud:
         if region:
             raise ClusterError("--aws-region: give --cloud aws or --cloud aws-local with it")
@@ -93,7 +96,7 @@ def _in_cloud(config: ClusterConfig, region: str | None) -> ClusterConfig:
     if not re.fullmatch(r"[a-z]+(-[a-z]+)+-\d+", region):
         raise ClusterError(f"--aws-region: {region!r} is no name of a region, such as {BOX_REGION}")
     endpoint = f"http://{host_port(config.api_address, config.layout.box_port)}" if config.has_box else ""
-    issuer = issuer_of(endpoint, config.name) if config.has_box else ""
+    issuer = issuer_of(endpoint, config.name) if config.has_box else issuer
     aws = AwsSpec(region=region, cluster=config.name, endpoint=endpoint, issuer=issuer)
     return replace(config, spec=replace(config.spec, aws=aws))
 
@@ -114,6 +117,7 @@ def changed(config: ClusterConfig, options: Options) -> ClusterConfig:
         ("--ip-family", [options.ip_family], [ip_family]),
         ("--cloud", [options.cloud], [config.cloud or "no cloud"]),
         ("--aws-region", [options.aws_region], [spec.aws.region if spec.aws else "no cloud"]),
+        ("--aws-issuer", [options.aws_issuer], [(spec.aws and spec.aws.issuer) or "no issuer"]),
         ("--cgroup-driver", [options.cgroup_driver], [config.layout.cgroup_driver]),
     )
     for option, wanted, now in fixed:

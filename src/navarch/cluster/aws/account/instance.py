@@ -1,0 +1,141 @@
+"""What an instance does once Navarch is installed: it begins the cluster, joins it, or upgrades its own part.
+
+Tokens travel through Secrets Manager under the instance's role, and reach `navarch join` in its environment.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import json
+import os
+import subprocess
+import time
+from dataclasses import replace
+
+from navarch.cloud.aws.api import AwsApi
+from navarch.cluster import discovery, invitation, pki, processes, state, tokens
+from navarch.cluster.adminapi import AdminApi
+from navarch.cluster.aws.account import procedure
+from navarch.cluster.aws.account.settings import ADMIN, API_PORT, CONTROL_PLANE, KEYS_KEY, NODE, POD_CIDR, SERVICE_CIDR
+from navarch.cluster.aws.account.user_data import Orders
+from navarch.cluster.config import OWN_ETCD, ClusterConfig, url
+from navarch.cluster.errors import ClusterError
+from navarch.cluster.forks.lifecycle import rehearse
+from navarch.cluster.progress import Progress
+from navarch.cluster.upgrade import procedure as upgrades
+from navarch.cluster.upgrade.machine import Machine
+from navarch.cluster.upgrade.nodes import Draining
+from navarch.cluster.upgrade.plan import Observed
+from navarch.host import hostname
+from navarch.machinery.types import Obj
+from navarch.node.layout import MachineLayout
+
+PAUSE_SECONDS = 10.0
+INVITATION_SECONDS = 86400.0
+
+
+def boot(api: AwsApi, orders: Orders, layout: MachineLayout, progress: Progress) -> None:
+    """Raises ClusterError and OSError."""
+    if state.nodes(layout):
+        _upgrade(orders, layout, progress)
+    elif orders.role == CONTROL_PLANE and orders.planes[0] in hostname.addresses():
+        _begin(api, orders, layout)
+    else:
+        _join(api, orders, layout, progress)
+    if config := state.load(layout):
+        with state.locked(layout.state_root), progress.step("secrets and the OIDC keys published"):
+            _publish(api, orders, config, progress)
+
+
+def _navarch(layout: MachineLayout, *words: str, **environment: str) -> bool:
+    return not subprocess.run(
+        processes.navarch_command(layout, *words), env=os.environ | environment, check=False
+    ).returncode
+
+
+def _begin(api: AwsApi, orders: Orders, layout: MachineLayout) -> None:
+    if _read(api, orders, NODE):
+        raise ClusterError(
+            f"{orders.place.name} was begun by another instance, and this one would begin another cluster"
+        )
+    options = {
+        "--cloud": "aws",
+        "--aws-issuer": orders.place.issuer,
+        "--store": OWN_ETCD,
+        "--api-port": str(API_PORT),
+        "--pod-cidr": POD_CIDR,
+        "--service-cidr": SERVICE_CIDR,
+        "--kubernetes-version": orders.kubernetes_version,
+    }
+    if not _navarch(layout, "up", *(f"{option}={value}" for option, value in options.items())):
+        raise ClusterError("`navarch up` has failed")
+
+
+def _join(api: AwsApi, orders: Orders, layout: MachineLayout, progress: Progress) -> None:
+    """Tries one control plane after the other: any may be down, and all start at the same time as this instance."""
+    servers, deadline = (
+        [each for each in orders.planes if each not in hostname.addresses()],
+        time.monotonic() + procedure.BOOT_SECONDS,
+    )
+    while time.monotonic() < deadline:
+        if found := _read(api, orders, orders.role):
+            secrets = {"NAVARCH_TOKEN": found["token"], "NAVARCH_CERTIFICATE_KEY": found.get("certificateKey", "")}
+            if _navarch(layout, "join", url(servers[0], API_PORT), "--ca-cert-hash", found["caCertHash"], **secrets):
+                return
+            servers = [*servers[1:], servers[0]]
+        else:
+            progress.say("Waiting for the first control plane to publish a token.")
+        time.sleep(PAUSE_SECONDS)
+    raise ClusterError(f"no control plane has taken this instance in {procedure.BOOT_SECONDS / 60:.0f} minutes")
+
+
+def _publish(api: AwsApi, orders: Orders, config: ClusterConfig, progress: Progress) -> None:
+    """Fills the secrets that are empty, and renews the administrator's. Whoever waits for that finds the others filled.
+
+    The nodes' token does not run out, since an Auto Scaling group may add a node at any time."""
+    place, invites = orders.place, len(orders.planes) > 1 and not _read(api, orders, CONTROL_PLANE)
+    if invites:
+        config = invitation.open_to_peers(config, progress)
+    server, admin = tokens.open_server(config, orders.api_name), AdminApi.of(config)
+    config = state.load(config.layout) or config
+    keys = {"Key": KEYS_KEY, "Body": json.dumps(admin.get("/openid/v1/jwks")), "ContentType": "application/json"}
+    asyncio.run(api.call("s3", "put_object", Bucket=place.bucket, **keys))
+    paths = pki.paths(config)
+    proof = {"caCertHash": discovery.ca_cert_hash(paths.ca_cert.read_bytes())}
+    if not _read(api, orders, NODE):
+        _write(api, orders, NODE, proof | {"token": tokens.create(admin, None, f"in the secret {place.secret(NODE)}")})
+    if invites:
+        token = tokens.create(admin, time.time() + INVITATION_SECONDS, f"in the secret {place.secret(CONTROL_PLANE)}")
+        _write(api, orders, CONTROL_PLANE, proof | {"token": token, "certificateKey": invitation.upload(config, token)})
+    _write(api, orders, ADMIN, pki.kubeconfig(config, paths.admin, server))
+
+
+def _read(api: AwsApi, orders: Orders, secret: str) -> Obj | None:
+    return asyncio.run(procedure.secret(api, orders.place, secret))
+
+
+def _write(api: AwsApi, orders: Orders, secret: str, value: Obj) -> None:
+    id = orders.place.secret(secret)
+    asyncio.run(api.call("secretsmanager", "put_secret_value", SecretId=id, SecretString=json.dumps(value)))
+
+
+class _Instance(Machine):
+    """A machine that waits for no joined node: `navarch aws upgrade` comes to those later."""
+
+    def observe(self) -> Observed:
+        found = super().observe()
+        return replace(found, nodes=[replace(node, is_old=node.is_old and node.is_here) for node in found.nodes])
+
+
+def _upgrade(orders: Orders, layout: MachineLayout, progress: Progress) -> None:
+    """Pods keep running where they are."""
+    with state.locked(layout.state_root):
+        machine = _Instance(layout, progress, Draining(enabled=False))
+        release = orders.kubernetes_version if machine.config else upgrades.release_of(machine)
+        if machine.config and release != machine.config.kubernetes_version:
+            upgrades.judged(machine, release)
+            if any(finding.breaks for finding in rehearse(machine.config, release)):
+                raise ClusterError(
+                    f"{release} would break something; on this instance, `navarch upgrade plan --kubernetes-version {release}` says what"
+                )
+        upgrades.apply(machine, release)
