@@ -44,6 +44,8 @@ JOINING_NODES = "system:bootstrappers:navarch:default-node-token"
 LOCAL_PROVISIONER, VOLUME_NODE = "navarch.io/local", "navarch.io/node"
 """The provisioner of volumes that are folders of a node, and the annotation of such a volume that names the node."""
 
+ALB_CLASS, ALB_CONTROLLER = "alb", "navarch.io/alb"
+"""The classes of a cluster on AWS that become Application Load Balancers, and their controller."""
 INGRESS_CLASS, INGRESS_CONTROLLER = "navarch", "navarch.io/ingress"
 """The name of our IngressClass and GatewayClass, and that of their controller."""
 ENVOY_IMAGE = "navarch.local/envoy:installed"

@@ -156,6 +156,7 @@ class ControlPlaneProcess:
             tasks.create_task(classes.give_gateway_class(api.server.system, self._world))
             tasks.create_task(self._run_ingress(plane))
             if spec.aws:
+                tasks.create_task(classes.give_alb_classes(api.server.system, self._world))
                 tasks.create_task(self._run_aws(api, plane))
 
     async def _keep_fresh(self, api: ApiProcess, plane: ControlPlane) -> None:

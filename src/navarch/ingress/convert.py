@@ -9,11 +9,11 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from typing import NamedTuple
 
+from navarch.client.ingress_classes import class_name
 from navarch.client.interface import Resource
 from navarch.client.resources import SERVICES
 from navarch.ingress.gateway.fields import part
 from navarch.ingress.gateway.references import GROUP
-from navarch.ingress.ingresses.controller import class_name
 from navarch.ingress.ingresses.hosts import Host
 from navarch.ingress.ingresses.parameters import AMBIGUOUS
 from navarch.ingress.ingresses.policies import keeps_out

@@ -81,6 +81,13 @@ RULES = {
 }
 """Cluster roles for what a node does besides being a kubelet, and for the add-ons."""
 AWS_RULES = {
+    "alb-controller": [
+        _rule("networking.k8s.io", "ingresses ingresses/status", "patch"),
+        _rule(GATEWAY_API, "gateways", "patch"),
+        _rule(GATEWAY_API, "gatewayclasses gatewayclasses/status gateways/status", "update"),
+        _rule(GATEWAY_API, "listenersets/status httproutes/status", "update"),
+        _rule("", "events", "create patch"),
+    ],
     "node-group-controller": [
         _rule("", "nodes", "patch"),
         _rule("", "pods/eviction", "create"),

@@ -38,7 +38,7 @@ def our_gateway(reader: Reader, parent: Ref) -> Obj | None:
     if parent.kind == "ListenerSet" and (listener_set := reader.get(parent)):
         (parent,) = targets("ListenerSet", listener_set)
     gateway = reader.get(parent) if parent.kind == "Gateway" else None
-    return gateway if gateway and is_ours(class_of(reader, gateway)) else None
+    return gateway if gateway and is_ours(class_of(reader, gateway), reader.implementation.controller) else None
 
 
 def takes(reader: Reader, gateway: Obj, listener_set: Ref) -> bool:
@@ -82,7 +82,8 @@ def verdicts(reader: Reader, route: Route, obj: Obj, left_out: LeftOut) -> list[
             if any(each in left_out(key_of(gateway)) for each in (route.ref, parent)):
                 result = OVER_BUDGET
             elif parent.kind == "Gateway" or takes(reader, gateway, parent):
-                result = attach(reader, route, reference, read_sections(parent, reader.get(parent) or {}))
+                sections = read_sections(parent, reader.get(parent) or {}, reader.implementation)
+                result = attach(reader, route, reference, sections)
             else:
                 result = Problem("NoMatchingParent", "the Gateway does not allow the ListenerSet")
             refused = result if isinstance(result, Problem) else None

@@ -8,9 +8,9 @@ from typing import NamedTuple
 from navarch.api.objects import annotations_of, is_deleting
 from navarch.client.resources import CUSTOM_RESOURCE_DEFINITIONS, GATEWAY_CLASSES, GATEWAYS, HTTP_ROUTES
 from navarch.controlloop.plan import Caches, Plan, Update, Watch
-from navarch.ingress.gateway.conditions import stamped, unless
-from navarch.ingress.gateway.features import EXPERIMENTAL_FEATURES, FEATURES
+from navarch.ingress.gateway.conditions import signed, stamped, unless
 from navarch.ingress.gateway.fields import Problem, part
+from navarch.ingress.gateway.implementation import ENVOY, Implementation
 from navarch.ingress.model import CONTROLLER
 from navarch.machinery.types import Key, Obj, key_of
 
@@ -21,8 +21,8 @@ _CHANNEL = f"{HTTP_ROUTES.group}/channel"
 _BY_CLASS = "gateway-class"
 
 
-def is_ours(gateway_class: Obj | None) -> bool:
-    return part(gateway_class or {}, "spec").get("controllerName") == CONTROLLER
+def is_ours(gateway_class: Obj | None, controller: str = CONTROLLER) -> bool:
+    return part(gateway_class or {}, "spec").get("controllerName") == controller
 
 
 def class_name(gateway: Obj) -> str:
@@ -36,9 +36,8 @@ class Observed(NamedTuple):
 
 
 class ClassController:
-    name = "gatewayclass-controller"
-
-    def __init__(self) -> None:
+    def __init__(self, implementation: Implementation = ENVOY, name: str = "gatewayclass-controller") -> None:
+        self.name, self._implementation = name, implementation
         self.watches: Sequence[Watch] = (
             Watch(GATEWAY_CLASSES, _own_key, optional=True),
             Watch(GATEWAYS, _class_keys, {_BY_CLASS: lambda gateway: [class_name(gateway)]}, optional=True),
@@ -47,7 +46,7 @@ class ClassController:
 
     def observe(self, key: Key, caches: Caches) -> Observed | None:
         found = caches[GATEWAY_CLASSES].get(*key)
-        if found is None or not is_ours(found):
+        if found is None or not is_ours(found, self._implementation.controller):
             return None
         definition = caches[CUSTOM_RESOURCE_DEFINITIONS].get(*_ROUTE_DEFINITION)
         experimental = definition is not None and annotations_of(definition).get(_CHANNEL) == "experimental"
@@ -61,9 +60,10 @@ class ClassController:
         if not used and FINALIZER in finalizers:
             return _set_finalizers(obj, [each for each in finalizers if each != FINALIZER])
         accepted = unless("Accepted", NO_PARAMETERS if part(obj, "spec", "parametersRef") else None)
-        features = FEATURES + EXPERIMENTAL_FEATURES if experimental else FEATURES
+        ours = self._implementation
+        features = ours.features + ours.experimental_features if experimental else ours.features
         status = {
-            "conditions": stamped([accepted], part(obj, "status"), obj, now),
+            "conditions": stamped([signed(accepted, ours.controller)], part(obj, "status"), obj, now),
             "supportedFeatures": [{"name": name} for name in sorted(features)],
         }
         return Plan(

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from typing import Any
 
 from navarch.ingress.gateway.fields import Problem, entries, part
 from navarch.ingress.gateway.references import GROUP
@@ -33,6 +34,15 @@ def unless(kind: str, problem: Problem | None) -> Obj:
     return condition(kind, "False", *problem) if problem else condition(kind, "True", kind)
 
 
+def signed(status: Any, controller: str) -> Any:
+    """Returns a status, or a part of it, whose conditions name the controller that has checked them."""
+    if isinstance(status, dict):
+        return {name: signed(each, controller) for name, each in status.items()}
+    if isinstance(status, list):
+        return [signed(each, controller) for each in status]
+    return f"checked by {controller}" if status == CHECKED else status
+
+
 def stamped(made: Sequence[Obj], old: Obj, obj: Obj, now: float) -> list[Obj]:
     """Returns the conditions for `old`, the object's status or a part of it. Those that are there keep their places."""
     kinds = [each["type"] for each in made]
@@ -50,20 +60,25 @@ def stamped(made: Sequence[Obj], old: Obj, obj: Obj, now: float) -> list[Obj]:
 
 
 def with_our_entries(
-    old: list[Obj], field: str, ours: Sequence[tuple[Obj, list[Obj]]], obj: Obj, now: float
+    old: list[Obj],
+    field: str,
+    ours: Sequence[tuple[Obj, list[Obj]]],
+    obj: Obj,
+    now: float,
+    controller: str = CONTROLLER,
 ) -> list[Obj]:
     """Returns a route's parents or a policy's ancestors, given our references with their conditions.
 
     Entries keep their order, or two controllers would sort them back and forth. New ones come last.
     """
     wanted = {_identity(reference): (reference, conditions) for reference, conditions in ours}
-    added: list[Obj] = [{field: reference, "controllerName": CONTROLLER} for reference, _ in wanted.values()]
+    added: list[Obj] = [{field: reference, "controllerName": controller} for reference, _ in wanted.values()]
     found: list[Obj] = []
     for entry in old + added:
-        if entry.get("controllerName") != CONTROLLER:
+        if entry.get("controllerName") != controller:
             found.append(entry)
         elif made := wanted.pop(_identity(part(entry, field)), None):
-            found.append(entry | {"conditions": stamped(made[1], entry, obj, now)})
+            found.append(entry | {"conditions": stamped(signed(made[1], controller), entry, obj, now)})
     return found
 
 

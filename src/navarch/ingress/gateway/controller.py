@@ -8,11 +8,12 @@ from typing import Any, NamedTuple, Protocol
 from navarch.api.objects import is_deleting
 from navarch.client.resources import GATEWAYS, LISTENER_SETS
 from navarch.controlloop.plan import Action, Caches, Controller, Plan, Run, Update, Watch
-from navarch.ingress.gateway.attachment import our_gateway
+from navarch.ingress.gateway.attachment import LeftOut, our_gateway
 from navarch.ingress.gateway.conditions import with_our_entries
 from navarch.ingress.gateway.dependencies import Dependent
 from navarch.ingress.gateway.fields import entries, part
 from navarch.ingress.gateway.gateway_status import abandoned_status, reach, static_addresses, statuses
+from navarch.ingress.gateway.implementation import ENVOY, Implementation
 from navarch.ingress.gateway.references import GROUP, RESOURCES, ROUTES, Read, Reader, Ref, targets
 from navarch.ingress.gateway.route_status import Entries, policy_entries, route_entries
 from navarch.ingress.gateway.translate import Translation, translate
@@ -205,9 +206,11 @@ class Judged(NamedTuple):
 class EntriesController(Dependent):
     """Writes our entries in the statuses of one kind of route, or of BackendTLSPolicies."""
 
-    def __init__(self, kind: str, publisher: Publisher) -> None:
-        super().__init__(f"{kind.lower()}-status-controller", kind)
-        self._publisher = publisher
+    def __init__(
+        self, kind: str, publisher: Publisher | None, implementation: Implementation = ENVOY, prefix: str = ""
+    ) -> None:
+        super().__init__(f"{prefix}{kind.lower()}-status-controller", kind)
+        self._publisher, self._implementation = publisher, implementation
 
     def on_change(self, wake: Callable[[Key], None]) -> None:
         def handle(crossed: set[Ref]) -> None:
@@ -215,13 +218,14 @@ class EntriesController(Dependent):
             for key in own | self.concerned({*crossed}):
                 wake(key)
 
-        self._publisher.budget_handlers.append(handle)
+        if self._publisher:
+            self._publisher.budget_handlers.append(handle)
 
     def observe(self, key: Key, caches: Caches) -> Judged | None:
-        obj, reader = caches[RESOURCES[self.kind]].get(*key), Reader(caches)
+        obj, reader = caches[RESOURCES[self.kind]].get(*key), Reader(caches, self._implementation)
         if obj is None:
             return None
-        left_out = self._publisher.left_out
+        left_out: LeftOut = self._publisher.left_out if self._publisher else lambda gateway: ()
         ours = route_entries(reader, self.kind, obj, left_out) if self.kind in ROUTES else policy_entries(reader, obj)
         return Judged(obj, ours, reader.reads)
 
@@ -229,7 +233,9 @@ class EntriesController(Dependent):
         obj, is_route = observed.obj, self.kind in ROUTES
         name, field, limit = ("parents", "parentRef", 32) if is_route else ("ancestors", "ancestorRef", 16)
         old = entries(obj, "status", name)
-        new = with_our_entries(old, field, observed.ours, obj, now)[: max(limit, len(old))]
+        new = with_our_entries(old, field, observed.ours, obj, now, self._implementation.controller)[
+            : max(limit, len(old))
+        ]
         writes = _write(self.kind, obj, part(obj, "status") | {name: new}) if new != old else []
         # A policy reads all routes to its Services, so their changes are gathered.
         return Plan([Run("remember", (key_of(obj), observed.reads)), *writes], debounce=0.0 if is_route else 0.25)

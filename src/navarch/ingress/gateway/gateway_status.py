@@ -6,13 +6,13 @@ from collections.abc import Sequence
 from typing import NamedTuple
 
 from navarch.ingress.budget import OVER_BUDGET
-from navarch.ingress.gateway.conditions import CHECKED, TRUNCATED, condition, stamped, unless
+from navarch.ingress.gateway.conditions import CHECKED, TRUNCATED, condition, signed, stamped, unless
 from navarch.ingress.gateway.fields import Problem, entries, part
 from navarch.ingress.gateway.listeners import Section
 from navarch.ingress.gateway.references import GROUP, ref_of
 from navarch.ingress.gateway.servers import crowded_hosts, share, widening
 from navarch.ingress.gateway.translate import Translation
-from navarch.ingress.model import Source
+from navarch.ingress.model import CONTROLLER, Source
 from navarch.machinery.names import parse_ip
 from navarch.machinery.types import Obj
 
@@ -53,11 +53,11 @@ def statuses(gateway: Obj, sets: Sequence[Obj], translation: Translation, reache
     return [report.gateway(gateway), *map(report.listener_set, sets)]
 
 
-def abandoned_status(obj: Obj, now: float) -> Obj:
+def abandoned_status(obj: Obj, now: float, controller: str = CONTROLLER) -> Obj:
     """Returns the status of a Gateway or ListenerSet that is not ours. If we once said that it works, we take that back."""
-    old = part(obj, "status")
+    old, checked = part(obj, "status"), signed(CHECKED, controller)
     if not any(
-        each.get("type") == "Programmed" and each.get("message") == CHECKED for each in entries(old, "conditions")
+        each.get("type") == "Programmed" and each.get("message") == checked for each in entries(old, "conditions")
     ):
         return old
     made = [condition(kind, "Unknown", "Pending", "no controller has taken it") for kind in ("Accepted", "Programmed")]

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
 from navarch.ingress.gateway.fields import (
@@ -17,18 +17,11 @@ from navarch.ingress.gateway.fields import (
     port_number,
     problem_of,
 )
+from navarch.ingress.gateway.implementation import ENVOY, Implementation
 from navarch.ingress.gateway.references import GROUP, Reader, Ref, target_of
 from navarch.ingress.gateway.tls import NO_AUTHORITY, authorities, certificate, client_validation
 from navarch.ingress.model import ANY_HOST, FrontendTls, Source
 from navarch.machinery.types import Obj
-
-ROUTE_KINDS = {
-    "HTTP": ("HTTPRoute", "GRPCRoute"),
-    "HTTPS": ("HTTPRoute", "GRPCRoute"),
-    "TLS": ("TLSRoute",),
-    "TCP": ("TCPRoute",),
-    "UDP": ("UDPRoute",),
-}
 
 
 @dataclass(frozen=True, slots=True)
@@ -65,26 +58,26 @@ class Section:
         return not self.refused and bool(self.kinds) and (self.tls is not None or not self.terminates)
 
 
-def read_sections(owner: Ref, obj: Obj) -> list[Section]:
+def read_sections(owner: Ref, obj: Obj, implementation: Implementation = ENVOY) -> list[Section]:
     """Returns the listeners as far as the object alone tells, which is all that attaching a route depends on."""
     found: dict[Source, Section] = {}
     for listener in entries(obj, "spec", "listeners"):
         source = Source(*owner, str(listener.get("name", "")))
         try:
-            found.setdefault(source, _section(source, listener))
+            found.setdefault(source, _section(source, listener, implementation.route_kinds))
         except MALFORMED as error:
             found.setdefault(source, Section(source, refused=problem_of(error)))
     return list(found.values())
 
 
-def _section(source: Source, listener: Obj) -> Section:
+def _section(source: Source, listener: Obj, route_kinds: Mapping[str, tuple[str, ...]]) -> Section:
     hostname(source.section)
     protocol = listener["protocol"]
-    if protocol not in ROUTE_KINDS:
-        raise Refused("UnsupportedProtocol", f"the protocol must be one of {', '.join(ROUTE_KINDS)}")
+    if protocol not in route_kinds:
+        raise Refused("UnsupportedProtocol", f"the protocol must be one of {', '.join(route_kinds)}")
     modes = ("Terminate", "Passthrough") if protocol == "TLS" else ("Terminate",)
     mode = one_of(part(listener, "tls").get("mode", "Terminate"), *modes)
-    possible = [(GROUP, kind) for kind in ROUTE_KINDS[protocol]]
+    possible = [(GROUP, kind) for kind in route_kinds[protocol]]
     wanted = [(each.get("group", GROUP), each["kind"]) for each in entries(listener, "allowedRoutes", "kinds")]
     wrong = [kind for group, kind in wanted if (group, kind) not in possible]
     named = "hostname" in listener and protocol not in ("TCP", "UDP")
@@ -105,6 +98,9 @@ def with_tls(reader: Reader, section: Section, ref: Ref, gateway: Obj) -> Sectio
     """Adds the listener's certificates, and the Gateway's authorities for clients."""
     if not section.terminates:
         return section
+    if outside := reader.implementation.outside_tls:
+        lack = outside(gateway)
+        return replace(section, unresolved=lack) if lack else replace(section, tls=FrontendTls(certificates=()))
     validation, trusted = client_validation(gateway, section.port), ""
     if validation and section.protocol == "HTTPS":
         targets = [target_of(each, ref.namespace, "ConfigMap") for each in entries(validation, "caCertificateRefs")]

@@ -84,7 +84,7 @@ def _admit(reader: Reader, placement: Placement, namespaces: set[str], unchanged
 
     def take(ref: Ref) -> None:
         del placement.left_out[ref]
-        _add(placement, _attached(Reader(reader.caches), placement, ref, unchanged.get(ref)))
+        _add(placement, _attached(Reader(reader.caches, reader.implementation), placement, ref, unchanged.get(ref)))
 
     for _, ref in sorted((age, ref) for ref, age in placement.left_out.items() if ref.namespace in namespaces):
         if placement.spent.get(ref.namespace, 0) < MAX_RULES:

@@ -9,6 +9,7 @@ from navarch.api.objects import labels_of
 from navarch.client import resources
 from navarch.controlloop.plan import Caches
 from navarch.ingress.gateway.fields import MALFORMED, Refused, entries, part
+from navarch.ingress.gateway.implementation import ENVOY, Implementation
 from navarch.machinery.selectors import from_label_selector
 from navarch.machinery.types import Obj, key_of
 
@@ -99,8 +100,8 @@ def _backend_references(spec: Obj) -> list[Obj]:
 class Reader:
     """Reads the caches for one decision."""
 
-    def __init__(self, caches: Caches) -> None:
-        self.caches = caches
+    def __init__(self, caches: Caches, implementation: Implementation = ENVOY) -> None:
+        self.caches, self.implementation = caches, implementation
         self.reads: set[Read] = set()
 
     def get(self, ref: Ref) -> Obj | None:

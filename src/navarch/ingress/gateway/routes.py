@@ -9,6 +9,7 @@ from navarch.ingress.gateway.backends import Resolver, weight_of
 from navarch.ingress.gateway.costs import MAX_COST, MAX_PROGRAMS, cost_of
 from navarch.ingress.gateway.fields import MALFORMED, Problem, entries, hostname, listed, problem_of, seniority
 from navarch.ingress.gateway.filters import failure, read_rule
+from navarch.ingress.gateway.implementation import Implementation
 from navarch.ingress.gateway.matches import Rank, grpc_match, http_match
 from navarch.ingress.gateway.references import Reader, Ref, ref_of
 from navarch.ingress.model import ANY_HOST, Backend, Certificate, Rule, Source, Stream
@@ -54,7 +55,7 @@ def read_route(reader: Reader, kind: str, obj: Obj, client_certificate: Certific
         budget = MAX_COST // max(len(entries(obj, "spec", "parentRefs")), 1)
         route = replace(route, cost=cost, programs=programs, budget=budget)
         if kind in ("HTTPRoute", "GRPCRoute"):
-            route = _with_rules(route, rules, resolver)
+            route = _with_rules(route, rules, resolver, reader.implementation)
         else:
             terminated = _stream(rules, resolver, policies=True) if kind == "TLSRoute" else None
             route = replace(route, stream=_stream(rules, resolver, policies=False), terminated_stream=terminated)
@@ -63,7 +64,7 @@ def read_route(reader: Reader, kind: str, obj: Obj, client_certificate: Certific
     return replace(route, unresolved=resolver.problems[0]) if resolver.problems else route
 
 
-def _with_rules(route: Route, rules: list[Obj], resolver: Resolver) -> Route:
+def _with_rules(route: Route, rules: list[Obj], resolver: Resolver, implementation: Implementation) -> Route:
     """A rule whose filters are not valid keeps its matches and fails: its requests must not reach a wider rule."""
     read_match = grpc_match if route.ref.kind == "GRPCRoute" else http_match
     ranked: list[Ranked] = []
@@ -71,8 +72,12 @@ def _with_rules(route: Route, rules: list[Obj], resolver: Resolver) -> Route:
     for index, rule in enumerate(rules):
         source, matches = _source(route.ref, rule, index), []
         try:
-            matches = [read_match(each) for each in listed(rule, "matches") or [{}]]
+            read = [read_match(each) for each in listed(rule, "matches") or [{}]]
+            for _, match in read:
+                implementation.check_match(match)
+            matches = read
             made = read_rule(rule, source, [match for _, match in matches], resolver)
+            implementation.check_rule(made)
         except MALFORMED as error:
             problems[index] = problem_of(error)
             made = Rule(source=source, action=failure(source.kind, problems[index].message))

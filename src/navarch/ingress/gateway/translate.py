@@ -12,6 +12,7 @@ from navarch.ingress.budget import MAX_LISTENERS
 from navarch.ingress.gateway.attachment import class_of, takes
 from navarch.ingress.gateway.classes import NO_PARAMETERS
 from navarch.ingress.gateway.fields import Problem, entries, part, problem_of, seniority
+from navarch.ingress.gateway.implementation import ENVOY, Implementation
 from navarch.ingress.gateway.listeners import Section, read_sections, settle, with_tls
 from navarch.ingress.gateway.placement import Placement, place
 from navarch.ingress.gateway.references import Read, Reader, Ref, ref_of
@@ -42,12 +43,13 @@ def translate(
     reserved_ports: Collection[int] = (),
     last: Translation | None = None,
     changed: AbstractSet[Read] = frozenset(),
+    implementation: Implementation = ENVOY,
 ) -> Translation:
     """Translates a Gateway of ours. Routes of `last` are kept, unless something that they read has `changed`.
 
     The caches need the index `references.INDEX`.
     """
-    reader, ref = Reader(caches), ref_of("Gateway", gateway)
+    reader, ref = Reader(caches, implementation), ref_of("Gateway", gateway)
     client_certificate, unresolved = _client_certificate(reader, ref, gateway)
     parents, left_out = _sections(reader, ref, gateway)
     sections = [with_tls(reader, each, ref, gateway) for each in settle(parents.values(), reserved_ports)]
@@ -73,13 +75,13 @@ def translate(
 def _sections(reader: Reader, ref: Ref, gateway: Obj) -> tuple[dict[Ref, list[Section]], set[Ref]]:
     """Returns the listeners by their owners, and the ListenerSets that are over budget."""
     spent, left_out = Counter[str](), set[Ref]()
-    found = {ref: read_sections(ref, gateway)}
+    found = {ref: read_sections(ref, gateway, reader.implementation)}
     for listener_set in sorted(reader.referrers("ListenerSet", ref), key=seniority):
         owner = ref_of("ListenerSet", listener_set)
         if spent[owner.namespace] >= MAX_LISTENERS:
             left_out.add(owner)
         elif takes(reader, gateway, owner):
-            found[owner] = read_sections(owner, listener_set)
+            found[owner] = read_sections(owner, listener_set, reader.implementation)
             spent[owner.namespace] += sum(len(each.certificate_references) or 1 for each in found[owner])
     return found, left_out
 

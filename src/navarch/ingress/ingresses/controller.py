@@ -6,6 +6,7 @@ from collections.abc import Iterable, Sequence
 from typing import Any, NamedTuple
 
 from navarch.api.objects import annotations_of
+from navarch.client.ingress_classes import class_name, default_class
 from navarch.client.resources import INGRESS_CLASSES, INGRESSES, SECRETS, SERVICES
 from navarch.controlloop.plan import Action, Caches, Controller, Plan, RecordEvent, Run, Update, Watch
 from navarch.ingress.gateway.controller import PUBLISH_PAUSE, WRITE_PAUSE, Deployer
@@ -20,7 +21,6 @@ from navarch.machinery.types import Key, Obj, key_of
 MAX_EVENTS = 10
 REMIND_SECONDS = 1800.0
 """Events expire after an hour."""
-_IS_DEFAULT = "ingressclass.kubernetes.io/is-default-class"
 _BY_REFERENCE = "ingress-references"
 
 
@@ -33,16 +33,9 @@ def ingresses_of(ingress_class: Obj, caches: Caches, among: Iterable[Key] | None
     """Returns the Ingresses that we serve for a class. Those that name none belong to the newest default class."""
     if part(ingress_class, "spec").get("controller") != CONTROLLER:
         return []
-    classes = sorted(caches[INGRESS_CLASSES].list(), key=key_of)
-    defaults = [each for each in classes if annotations_of(each).get(_IS_DEFAULT) == "true"]
-    default = max(defaults, key=lambda each: each["metadata"]["creationTimestamp"], default=None)
-    name, default_name = key_of(ingress_class).name, default and key_of(default).name
+    name, default_name = key_of(ingress_class).name, default_class(caches[INGRESS_CLASSES].list())
     found = caches[INGRESSES].list() if among is None else [caches[INGRESSES].get(*key) for key in among]
     return [each for each in found if each and (class_name(each) or default_name) == name]
-
-
-def class_name(ingress: Obj) -> str:
-    return ingress["spec"].get("ingressClassName") or annotations_of(ingress).get("kubernetes.io/ingress.class", "")
 
 
 class Translated(NamedTuple):

@@ -11,7 +11,9 @@ from typing import Any
 
 from navarch.cloud.aws import tags
 from navarch.cloud.aws.balancers import classic
+from navarch.cloud.aws.balancers.rules import changes as rule_changes
 from navarch.cloud.aws.balancers.shape import (
+    APPLICATION,
     BALANCER,
     CLASSIC,
     HOSTNAME,
@@ -32,6 +34,7 @@ from navarch.cloud.aws.security_groups import Rule, permissions
 from navarch.machinery.types import Obj
 
 BALANCER_DEFAULTS = {"load_balancing.cross_zone.enabled": "false", "access_logs.s3.enabled": "false"}
+APPLICATION_DEFAULTS = {"access_logs.s3.enabled": "false", "deletion_protection.enabled": "false"}
 GROUP_DEFAULTS = {
     "proxy_protocol_v2.enabled": "false",
     "stickiness.enabled": "false",
@@ -68,9 +71,12 @@ def changes(owner: Owner, found: Shape, wanted: Shape) -> list[Call]:
 
 
 def _new_security_group(owner: Owner, vpc: str, all_tags: list[Obj]) -> Call:
+    service = owner.tags.get(SERVICE_NAME)
     params = {
         "GroupName": owner.name,
-        "Description": f"Load balancer of the Kubernetes Service {owner.tags[SERVICE_NAME]}",
+        "Description": f"Load balancer of the Kubernetes Service {service}"
+        if service
+        else "Load balancer of Kubernetes",
         "VpcId": vpc,
         "TagSpecifications": [{"ResourceType": "security-group", "Tags": all_tags}],
     }
@@ -110,6 +116,7 @@ def _attributes(found: Mapping[str, str], wanted: Mapping[str, str], defaults: M
 def _group(name: str, old: TargetGroup | None, new: TargetGroup, vpc: str, all_tags: list[Obj]) -> Iterator[Call]:
     if old is None:
         params = {"Name": name, "Protocol": new.protocol, "Port": new.port, "TargetType": new.target_type, "VpcId": vpc}
+        params |= {"ProtocolVersion": new.version} if new.version else {}
         brings = ((name, ("TargetGroups", 0, "TargetGroupArn")),)
         yield Call("elbv2", "create_target_group", {**params, **new.health, "Tags": all_tags}, brings)
         old = replace(new, attributes={}, targets=frozenset())
@@ -138,7 +145,7 @@ def _placement(balancer: Balancer) -> Obj:
 
 def _balancer(old: Balancer | None, new: Balancer) -> Iterator[Call]:
     if old is None:
-        params = {"Name": new.name, "Type": "network", "Scheme": new.scheme, "IpAddressType": new.ip_type}
+        params = {"Name": new.name, "Type": new.kind, "Scheme": new.scheme, "IpAddressType": new.ip_type}
         params |= {**_placement(new), "SecurityGroups": group_ids(new.security_groups), "Tags": tags.as_list(new.tags)}
         brings = (BALANCER, ("LoadBalancers", 0, "LoadBalancerArn")), (HOSTNAME, ("LoadBalancers", 0, "DNSName"))
         yield Call("elbv2", "create_load_balancer", params, brings)
@@ -151,7 +158,8 @@ def _balancer(old: Balancer | None, new: Balancer) -> Iterator[Call]:
         yield _on_balancer("set_ip_address_type", IpAddressType=new.ip_type)
     if not covers(old.tags, new.tags):
         yield Call("elbv2", "add_tags", {"ResourceArns": [Given(BALANCER)], "Tags": tags.as_list(new.tags)})
-    if attributes := _attributes(old.attributes, new.attributes, BALANCER_DEFAULTS):
+    defaults = APPLICATION_DEFAULTS if new.kind == APPLICATION else BALANCER_DEFAULTS
+    if attributes := _attributes(old.attributes, new.attributes, defaults):
         yield _on_balancer("modify_load_balancer_attributes", Attributes=attributes)
     stay = {
         port
@@ -168,7 +176,7 @@ def _certificates(arns: Iterable[str]) -> list[Obj]:
 
 
 def _listener(port: int, old: Listener | None, new: Listener) -> Iterator[Call]:
-    params: Obj = {"DefaultActions": [{"Type": "forward", "TargetGroupArn": Given(new.to)}]}
+    params: Obj = {"DefaultActions": new.actions or [{"Type": "forward", "TargetGroupArn": Given(new.to)}]}
     if new.certificates:
         params |= {"Certificates": _certificates(new.certificates[:1]), "SslPolicy": new.ssl_policy}
     if new.alpn or (old and old.alpn):
@@ -176,8 +184,11 @@ def _listener(port: int, old: Listener | None, new: Listener) -> Iterator[Call]:
     if old is None:
         call = _on_balancer("create_listener", Protocol=new.protocol, Port=port, **params)
         yield call._replace(brings=((str(port), ("Listeners", 0, "ListenerArn")),))
-    elif replace(old, certificates=old.certificates[:1]) != replace(new, certificates=new.certificates[:1]):
+    elif replace(old, certificates=old.certificates[:1], rules=new.rules) != replace(
+        new, certificates=new.certificates[:1]
+    ):
         yield _on_listener("modify_listener", port, **params)
+    yield from rule_changes(port, old.rules if old else {}, new.rules)
     had, more = set(old.certificates[1:] if old else ()), set(new.certificates[1:])
     if more - had:
         yield _on_listener("add_listener_certificates", port, Certificates=_certificates(more - had))

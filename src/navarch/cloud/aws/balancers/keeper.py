@@ -17,6 +17,7 @@ from navarch.cloud.aws.api import THROTTLED, AwsApi, AwsError
 from navarch.cloud.aws.balancers import reading
 from navarch.cloud.aws.balancers.annotations import InvalidError
 from navarch.cloud.aws.balancers.changes import changes
+from navarch.cloud.aws.balancers.rules import with_priorities
 from navarch.cloud.aws.balancers.shape import BALANCER, HOSTNAME, SECURITY_GROUP, Call, Found, Owner, Shape, resolved
 from navarch.cloud.aws.balancers.wanted import CLASSES, Surroundings, wanted
 from navarch.cloud.aws.instances import Ec2Instances
@@ -86,12 +87,12 @@ class Keeper:
             return LoadBalancer(ingress_of(service), str(error), RECHECK_SECONDS)
 
     async def delete(self, service: Obj) -> None:
-        await self._become(self._owner(service), key_of(service), Shape(), is_new=False)
+        await self.become(self._owner(service), key_of(service), Shape(), is_new=False)
         self._begun.pop(key_of(service), None)
 
     async def remove(self, owner: Owner, key: Key) -> None:
         """Deletes what a Service has left behind."""
-        await self._become(owner, key, Shape(), is_new=False)
+        await self.become(owner, key, Shape(), is_new=False)
         if self._begun.pop(key, None) is not None:  # a Service of that name may want a load balancer by now
             self._stale(key)
 
@@ -102,7 +103,7 @@ class Keeper:
         key, owner, instances = key_of(service), self._owner(service), await self._instances.of(nodes)
         if not instances:
             raise InvalidError("no node that takes traffic has an instance yet")
-        around = await self._surroundings(key, instances)
+        around = await self.surroundings(key, instances)
         try:
             shape, not_taken = wanted(service, owner, around)
         except InvalidError:
@@ -111,7 +112,7 @@ class Keeper:
         is_new = key not in self._begun and not ingress_of(service)
         self._begun[key] = any(group.target_type == "ip" for group in shape.groups.values())
         before = self.kept.get(owner.uid)
-        ids, done = await self._become(owner, key, shape, is_new=is_new)
+        ids, done = await self.become(owner, key, shape, is_new=is_new)
         warnings: list[tuple[str, str]] = []
         if not_taken:
             warnings.append(
@@ -122,7 +123,7 @@ class Keeper:
         recheck = RECHECK_SECONDS if len(around.instances) < len(instances) else None  # some are stopped
         return LoadBalancer([{"hostname": ids[HOSTNAME]}], recheck_after=recheck, warnings=warnings)
 
-    async def _surroundings(self, key: Key, instances: Sequence[Obj]) -> Surroundings:
+    async def surroundings(self, key: Key, instances: Sequence[Obj]) -> Surroundings:
         cluster, vpc = self._api.spec.cluster, instances[0].get("VpcId", "")
         several = [groups for each in instances if len(groups := each.get("SecurityGroups") or ()) > 1]
         if unknown := sorted({each["GroupId"] for groups in several for each in groups} - self._node_groups.keys()):
@@ -138,7 +139,7 @@ class Keeper:
             proxy_health_port=self._proxy_health_port,
         )
 
-    async def _become(
+    async def become(
         self, owner: Owner, key: Key, shape: Shape, *, is_new: bool
     ) -> tuple[Mapping[str, str], list[str]]:
         """Returns the IDs, and the operations that it took.
@@ -158,17 +159,19 @@ class Keeper:
                 return await self._change(owner, Kept(key, found, now), shape)
             except AwsError as error:
                 if error.status < 500 and error.code not in THROTTLED and shape.balancer:
-                    self._forget_surroundings()
+                    self.forget_surroundings()
                 raise
 
     async def _change(self, owner: Owner, kept: Kept, shape: Shape) -> tuple[Mapping[str, str], list[str]]:
         """While calls are under way nothing is remembered: after a failure, everything is read."""
+        shape = with_priorities(kept.found.shape, shape)
         calls, ids = changes(owner, kept.found.shape, shape), dict(kept.found.ids)
         self.kept.pop(owner.uid, None)
         for call in calls:
             ids |= await self._make(call, ids)
         if shape.balancer:
             used = {SECURITY_GROUP, BALANCER, HOSTNAME, *shape.groups, *map(str, shape.balancer.listeners)}
+            used.update(name for each in shape.balancer.listeners.values() for name in each.rules)
             ids = {name: each for name, each in ids.items() if name in used}
             self.kept[owner.uid] = kept._replace(found=Found(shape, ids))
         return ids, [*dict.fromkeys(call.operation for call in calls)]
@@ -186,7 +189,7 @@ class Keeper:
         except LookupError:
             raise AwsError("IncompleteAnswer", f"{call.operation} has not said what it made", 502) from None
 
-    def _forget_surroundings(self) -> None:
+    def forget_surroundings(self) -> None:
         self._instances.forget()
         self._subnets.forget()
         self._node_groups.clear()

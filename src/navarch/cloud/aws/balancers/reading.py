@@ -7,7 +7,7 @@ from dataclasses import replace
 
 from navarch.cloud.aws import tags
 from navarch.cloud.aws.api import AwsApi
-from navarch.cloud.aws.balancers import classic
+from navarch.cloud.aws.balancers import classic, rules
 from navarch.cloud.aws.balancers.shape import (
     BALANCER,
     HOSTNAME,
@@ -16,6 +16,7 @@ from navarch.cloud.aws.balancers.shape import (
     Balancer,
     Found,
     Listener,
+    ListenerRule,
     Opening,
     Owner,
     Shape,
@@ -53,7 +54,7 @@ def described(found: Obj, ids: Mapping[str, str]) -> Balancer:
     """Returns a network load balancer as far as a listing shows it."""
     return Balancer(
         name=found["LoadBalancerName"],
-        kind=NETWORK,
+        kind=found.get("Type", NETWORK),
         scheme=found["Scheme"],
         subnets=frozenset(each["SubnetId"] for each in found.get("AvailabilityZones") or ()),
         security_groups=groups_of(found, ids),
@@ -129,17 +130,32 @@ class _Reader:
         arn = self._ids[str(found["Port"])] = found["ListenerArn"]
         leads_to = [each.get("TargetGroupArn") for each in found.get("DefaultActions") or ()]
         to = next((name for name, each in self._ids.items() if [each] == leads_to), "")
-        if found["Protocol"] != "TLS":
-            return Listener(protocol=found["Protocol"], to=to)
+        plain = Listener(protocol=found["Protocol"], to=to)
+        if plain.protocol in ("HTTP", "HTTPS"):
+            actions = rules.described(found["DefaultActions"], self._ids)
+            plain = replace(plain, to="", actions=actions, rules=await self._rules(found))
+        if plain.protocol not in ("TLS", "HTTPS"):
+            return plain
         listed = await self._api.paginate("elbv2", "describe_listener_certificates", "Certificates", ListenerArn=arn)
         default = [each["CertificateArn"] for each in found.get("Certificates", [])[:1]]
-        return Listener(
-            protocol="TLS",
-            to=to,
+        return replace(
+            plain,
             certificates=(*default, *sorted({each["CertificateArn"] for each in listed} - {*default})),
             ssl_policy=found.get("SslPolicy", ""),
             alpn="".join(found.get("AlpnPolicy") or ()).replace("None", ""),
         )
+
+    async def _rules(self, listener: Obj) -> dict[str, ListenerRule]:
+        listed = await self._api.paginate("elbv2", "describe_rules", "Rules", ListenerArn=listener["ListenerArn"])
+        found: dict[str, ListenerRule] = {}
+        for each in sorted((each for each in listed if not each["IsDefault"]), key=lambda each: int(each["Priority"])):
+            name = rules.name_of(listener["Port"], each["Conditions"])
+            name += f"/{each['Priority']}" if name in found else ""
+            self._ids[name] = each["RuleArn"]
+            found[name] = ListenerRule(
+                each["Conditions"], rules.described(each["Actions"], self._ids), int(each["Priority"])
+            )
+        return found
 
     async def _classic(self) -> Balancer | None:
         api = self._api

@@ -11,7 +11,7 @@ from navarch.cloud.aws import tags
 from navarch.cloud.aws.security_groups import Rule
 from navarch.machinery.types import Obj, key_of
 
-NETWORK, CLASSIC = "network", "classic"
+NETWORK, CLASSIC, APPLICATION = "network", "classic", "application"
 SERVICE_NAME, SERVICE_UID = "kubernetes.io/service-name", "navarch.io/service-uid"
 SECURITY_GROUP, BALANCER, HOSTNAME = "security-group", "balancer", "hostname"
 """Names of what AWS gives. The others are those of target groups, and the ports of listeners."""
@@ -34,7 +34,7 @@ class Owner(NamedTuple):
 
     @property
     def uid(self) -> str:
-        return self.tags[SERVICE_UID]
+        return self.tags.get(SERVICE_UID, self.name)
 
     @staticmethod
     def of(service: Obj, cluster: str, cluster_uid: str) -> Owner:
@@ -64,6 +64,16 @@ class TargetGroup:
     targets: frozenset[tuple[str, int]] = frozenset()
     outside: frozenset[str] = frozenset()
     """Addresses of targets that are in no subnet of the VPC."""
+    version: str = ""
+    """Of HTTP."""
+
+
+class ListenerRule(NamedTuple):
+    """As CreateRule takes it."""
+
+    conditions: list[Obj]
+    actions: list[Obj]
+    priority: int = 0
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -75,6 +85,9 @@ class Listener:
     """The default one, and the others in order."""
     ssl_policy: str = ""
     alpn: str = ""
+    actions: list[Obj] = field(default_factory=list[Obj])
+    rules: Mapping[str, ListenerRule] = field(default_factory=dict[str, ListenerRule])
+    """A listener of HTTP or HTTPS has these two, and no `to`. The rules are in their order, by name."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -1,0 +1,1 @@
+"""Application Load Balancers, for Ingresses and Gateways."""
