@@ -14,6 +14,8 @@ TOLD_BY_OTHERS = {
     "apiserver/auth/oidc.py": "exp of a token",
     "apiserver/auth/x509.py": "validity of a certificate",
     "apiserver/registry/components.py": "renewTime of a lease that another process holds",
+    "awslocal/ecr/registry.py": "expiration of a password",
+    "awslocal/eks/keeper.py": "when a node group was changed, as an earlier process has kept it",
     "awslocal/identity/gate.py": "expiration of temporary credentials",
     "cli/backup.py": "when a change was made, as a backup has it",
     "cluster/aws/identity/login.py": "expiration of a presigned URL",
