@@ -7,6 +7,7 @@ import socket
 import ssl
 from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import AsyncExitStack, suppress
+from pathlib import Path
 from typing import Any
 
 import pytest
@@ -312,3 +313,18 @@ async def test_what_aws_refuses_is_refused(account: Account) -> None:
             await account.call(operation, **params)
     await account.call("delete_listener", ListenerArn=listener["ListenerArn"])
     assert not (await account.call("describe_target_groups", **balancer))["TargetGroups"]
+
+
+async def test_load_balancers_come_back_with_the_box_and_their_names_go_with_it(tmp_path: Path) -> None:
+    async with AsyncExitStack() as stack:
+        async with running_box(tmp_path) as box:
+            subnets = (await box.api.call("ec2", "describe_subnets"))["Subnets"]
+            account = Account(box.admin, box.part(LoadBalancers), subnets, stack)
+            group = await account.group("a", "TCP", await account.server(echo))
+            address, _ = await account.balancer("a", "network", "TCP", group)
+        account.part.remove(keep_data=True)
+        assert account.part.machine.hosts.read_text() == ""
+        async with running_box(tmp_path) as box:
+            await box.part(LoadBalancers).settle()
+            assert await exchange(address, b"again") == b"again"
+            assert address in account.part.machine.hosts.read_text()
