@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from navarch.awslocal.ebs import Ebs
 from navarch.awslocal.ecr.registry import Registry
 from navarch.awslocal.eks.part import Eks
 from navarch.awslocal.elb.part import LoadBalancers
@@ -18,6 +19,7 @@ PARTS: tuple[type[Part], ...] = (
     Issuers,
     EksAccess,
     Limits,
+    Ebs,
     LoadBalancers,
     Eks,
     Registry,
