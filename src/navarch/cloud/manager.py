@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from typing import Any
 
+from navarch.api.well_known import CSI_ACCOUNT
 from navarch.client.informer import InformerFactory
 from navarch.client.interface import Client
 from navarch.cloud.nodes import CloudNodeController, CloudNodeLifecycleController
@@ -31,6 +32,10 @@ def loops(
         controllers.append((CloudNodeLifecycleController(provider.instances), "node-controller"))
     if provider.routes:
         controllers.append((RouteController(provider.routes, pod_cidrs), "route-controller"))
+    if provider.volumes:
+        from navarch.cloud.volumes import registry  # lazily: most clusters have no cloud
+
+        controllers += [(controller, CSI_ACCOUNT) for controller in registry.controllers(provider.volumes)]
     return [loop(controller, account, client_for, informers, world) for controller, account in controllers]
 
 

@@ -1,4 +1,4 @@
-"""The interface of a cloud provider: load balancers, instances and routes. Source: cloud-provider's cloud.go.
+"""The interface of a cloud provider: load balancers, instances, routes and volumes. Source: cloud-provider's cloud.go; CSI.
 
 Every method may be called again with the same arguments, also after a crash in the middle of it. One that fails raises
 OSError, and is tried again with back-off.
@@ -83,6 +83,74 @@ class Routes(Protocol):
     async def delete(self, route: Route) -> None: ...
 
 
+class RefusedError(OSError):
+    """The request itself is wrong: asking again will not help."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class DiskRequest:
+    name: str
+    """That of the persistent volume. There is at most one disk of a name."""
+    claim: Key
+    zone: str
+    size: int
+    """Bytes, at least."""
+    parameters: Mapping[str, str] = field(default_factory=dict[str, str])
+    """The StorageClass's."""
+    snapshot: str = ""
+    """The ID of the snapshot whose data it starts with."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Disk:
+    id: str
+    zone: str
+    size: int
+    ready: bool = True
+    attachments: Mapping[str, bool] = field(default_factory=dict[str, bool])
+    """Machine -> whether it can use the disk. It cannot while the disk is being attached or detached."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Snapshot:
+    id: str
+    size: int
+    taken_at: float
+    ready: bool = True
+    error: str = ""
+
+
+class Volumes(Protocol):
+    """The controller service of a CSI driver. Methods that change something only begin it: `get` shows when it is done.
+
+    A machine is named as the driver names it in the CSINode. Deleting what is gone is no error."""
+
+    @property
+    def driver(self) -> str: ...
+
+    async def find(self, name: str) -> Disk | None: ...
+
+    async def get(self, disk: str) -> Disk | None: ...
+
+    async def create(self, request: DiskRequest) -> None: ...
+
+    async def delete(self, disk: str) -> None: ...
+
+    async def attach(self, disk: str, machine: str) -> None: ...
+
+    async def detach(self, disk: str, machine: str) -> None: ...
+
+    async def resize(self, disk: str, size: int) -> None: ...
+
+    async def find_snapshot(self, name: str) -> Snapshot | None: ...
+
+    async def get_snapshot(self, snapshot: str) -> Snapshot | None: ...
+
+    async def create_snapshot(self, name: str, disk: str, parameters: Mapping[str, str]) -> None: ...
+
+    async def delete_snapshot(self, snapshot: str) -> None: ...
+
+
 class Provider(Protocol):
     """A cloud. A part that it does not have is None."""
 
@@ -97,6 +165,9 @@ class Provider(Protocol):
 
     @property
     def routes(self) -> Routes | None: ...
+
+    @property
+    def volumes(self) -> Volumes | None: ...
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

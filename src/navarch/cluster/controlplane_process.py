@@ -186,7 +186,7 @@ class ControlPlaneProcess:
             return Reserved(first, self._names, spec.cidrs, planes.names_elsewhere(twin.entries(server), first))
 
         return [
-            Entry(DefinitionController(built_in(), self._world), objects.ADDON_MANAGER, 1),
+            Entry(DefinitionController(built_in(on_aws=bool(spec.aws)), self._world), objects.ADDON_MANAGER, 1),
             Entry(AddonServiceController(spec, first, self._world), objects.ADDON_MANAGER),
             Entry(ServingApprovingController(reserved), objects.ADDON_MANAGER, 1),
         ]

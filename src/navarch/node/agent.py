@@ -9,6 +9,7 @@ from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import replace
 
+from navarch.api.storage.migration import EBS_DRIVER
 from navarch.api.well_known import ENVOY_IMAGE
 from navarch.client.http import HttpClient
 from navarch.client.informer import InformerFactory
@@ -36,6 +37,7 @@ from navarch.netpol.rules import Settings
 from navarch.network.pod_network import PodNetwork
 from navarch.node import ecr, firewall, hardening, preload, renumbering, runtime, shims
 from navarch.node.config import STARTED, NodeConfig
+from navarch.node.ebs import EbsNode
 from navarch.node.gateway import Gateway
 from navarch.node.identity import IdentityFiles
 from navarch.node.launch import Launch
@@ -189,6 +191,8 @@ class Node:
             self._trust.is_revoked,
         )
         self.kubelet.cri.measures.metrics.include(policies.metrics)
+        if config.spec.aws:
+            self.kubelet.csi.add_built_in(EBS_DRIVER, EbsNode(lambda: informers[NODES].get("", config.name)))
         self._network = PodNetwork(config.network(node_ips), client, informers, world)
         proxy = Proxy(proxy_config(config, node_ips), client, informers, world)
         self._network.on_silent_nodes(proxy.set_silent_nodes)

@@ -67,6 +67,7 @@ class Cloud:
 
     def __init__(self) -> None:
         self.load_balancers, self.instances, self.routes = Balancers(), Machines(), RouteTable()
+        self.volumes = None
 
 
 def seen(server: ApiServer, name: str) -> Obj:

@@ -14,6 +14,11 @@ ACTIONS: dict[str, tuple[str, ...]] = {
     "Routes": _actions(
         "ec2", "DescribeRouteTables CreateRoute ReplaceRoute DeleteRoute CreateTags ModifyInstanceAttribute"
     ),
+    "Volumes": _actions(
+        "ec2",
+        """DescribeVolumes CreateVolume DeleteVolume AttachVolume DetachVolume ModifyVolume DescribeVolumesModifications
+        DescribeSnapshots CreateSnapshot DeleteSnapshot DescribeInstances CreateTags""",
+    ),
     "SecurityGroups": _actions(
         "ec2",
         """DescribeSubnets DescribeSecurityGroups CreateSecurityGroup DeleteSecurityGroup CreateTags

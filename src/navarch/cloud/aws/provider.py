@@ -13,6 +13,7 @@ from navarch.cloud.aws.balancers.keeper import Keeper
 from navarch.cloud.aws.balancers.sweeper import Sweeper
 from navarch.cloud.aws.balancers.wanted import PROXY_HEALTH_PORT
 from navarch.cloud.aws.controllers import CONTROLLERS, Context
+from navarch.cloud.aws.ebs import Ebs
 from navarch.cloud.aws.instances import Ec2Instances
 from navarch.cloud.aws.routes import VpcRoutes
 from navarch.controlloop.loop import ControllerLoop
@@ -29,6 +30,7 @@ class Aws:
 
     def __init__(self, context: Context, proxy_health_port: int) -> None:
         api, informers = context.api, context.informers
+        self.volumes = Ebs(api)
         self.instances = Ec2Instances(api)
         self.routes = VpcRoutes(api, informers[NODES], informers[NAMESPACES])
         self.load_balancers = Keeper(api, self.instances, informers, context.world, proxy_health_port)

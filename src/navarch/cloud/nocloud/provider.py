@@ -39,6 +39,7 @@ class NoCloud:
     name = "none"
     instances = None
     routes = None
+    volumes = None
 
     def __init__(self, pool: Pool, informers: InformerFactory, machine: Machine | None = None) -> None:
         self.load_balancers = self if pool else None

@@ -10,6 +10,7 @@ import orjson
 
 from navarch.api.gateway import bundle
 from navarch.client.resources import CUSTOM_RESOURCE_DEFINITIONS, NAMESPACES
+from navarch.cloud.volumes.definitions import definitions as snapshots
 from navarch.controlloop.plan import Caches, Create, Patch, Plan, Watch
 from navarch.machinery.clock import World
 from navarch.machinery.trees import get
@@ -22,8 +23,11 @@ PAUSE_SECONDS = 2.0
 """After a deletion, so that who replaces the definition is not raced."""
 
 
-def built_in() -> list[Obj]:
-    return [marked(each) for each in (cluster_network_policy(), *bundle.definitions())]
+def built_in(on_aws: bool = False) -> list[Obj]:
+    """Snapshots are served only where something takes them."""
+    return [
+        marked(each) for each in (cluster_network_policy(), *bundle.definitions(), *(snapshots() if on_aws else ()))
+    ]
 
 
 def marked(definition: Obj) -> Obj:

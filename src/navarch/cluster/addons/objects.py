@@ -7,7 +7,7 @@ import logging
 from collections.abc import Iterator
 from contextlib import suppress
 
-from navarch.api.well_known import JOINING_NODES, LOCAL_PROVISIONER
+from navarch.api.well_known import CSI_ACCOUNT, JOINING_NODES, LOCAL_PROVISIONER
 from navarch.client.interface import Client, Resource
 from navarch.client.resources import (
     CLUSTER_ROLE_BINDINGS,
@@ -19,6 +19,7 @@ from navarch.client.resources import (
     STORAGE_CLASSES,
 )
 from navarch.cluster import planes
+from navarch.cluster.addons import volumes
 from navarch.cluster.addons.definitions import built_in
 from navarch.cluster.pki import ADMINISTRATORS, KUBELET_CLIENT
 from navarch.dns import corefile
@@ -120,7 +121,7 @@ STANDARD: Obj = {
 
 def given_once(spec: ClusterSpec) -> Iterator[tuple[Resource, Obj]]:
     """Yields what a fresh cluster gets. Who changes or deletes one of them does so for good."""
-    yield STORAGE_CLASSES, STANDARD
+    yield STORAGE_CLASSES, STANDARD | {"metadata": {"name": "standard"}} if spec.aws else STANDARD  # gp2 is the default
     yield CONFIG_MAPS, corefile.default_config_map(spec.dns_domain)
 
 
@@ -136,6 +137,8 @@ def kept(spec: ClusterSpec) -> Iterator[tuple[Resource, Obj]]:
         yield CLUSTER_ROLES, {"metadata": {"name": name}, "rules": rules}
         binding = {"roleRef": _reference("ClusterRole", name), "subjects": [subject]}
         yield CLUSTER_ROLE_BINDINGS, {"metadata": {"name": name}, **binding}
+    if spec.aws:
+        yield from _rights_of_volumes()
     metadata = {"name": NODE_CONFIG, "namespace": CONFIG_MAP.namespace}
     names = [CONFIG_MAP.name, corefile.NAME, planes.CONFIG_MAP.name, DENY_LIST.name, ROOT_CA.name]
     rule = _rule("", "configmaps") | {"resourceNames": names}
@@ -145,6 +148,18 @@ def kept(spec: ClusterSpec) -> Iterator[tuple[Resource, Obj]]:
     yield CONFIG_MAPS, {"metadata": CONFIG_MAP._asdict(), "data": {CONFIG_MAP_FIELD: config_file.encode(spec)}}
 
 
+def _rights_of_volumes() -> Iterator[tuple[Resource, Obj]]:
+    metadata, account = (
+        {"name": volumes.ROLE},
+        {"kind": "ServiceAccount", "name": CSI_ACCOUNT, "namespace": "kube-system"},
+    )
+    yield CLUSTER_ROLES, {"metadata": metadata, "rules": [_rule(*each) for each in volumes.RIGHTS]}
+    yield (
+        CLUSTER_ROLE_BINDINGS,
+        {"metadata": metadata, "roleRef": _reference("ClusterRole", volumes.ROLE), "subjects": [account]},
+    )
+
+
 def _reference(kind: str, name: str) -> Obj:
     return {"apiGroup": RBAC, "kind": kind, "name": name}
 
@@ -152,10 +167,12 @@ def _reference(kind: str, name: str) -> Obj:
 async def publish(api: Client, spec: ClusterSpec) -> None:
     """Writes what is missing or differs. A cluster is fresh until it has the role of local volumes."""
     if await _find(api, CLUSTER_ROLES, {"name": LOCAL_VOLUMES}) is None:
-        for definition in built_in():  # their controller would come later than the first clients
+        for definition in built_in(on_aws=bool(spec.aws)):  # their controller would come later than the first clients
             with suppress(StatusError):  # one that is there stays
                 await api.create(CUSTOM_RESOURCE_DEFINITIONS, definition)
         await asyncio.gather(*(_ensure(api, *each) for each in given_once(spec)))
+    if spec.aws and await _find(api, CLUSTER_ROLES, {"name": volumes.ROLE}) is None:
+        await asyncio.gather(*(_ensure(api, *each) for each in volumes.GIVEN_ONCE))
     await asyncio.gather(*(_ensure(api, *each) for each in kept(spec)))
 
 

@@ -12,6 +12,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 
 from navarch.api import objects
+from navarch.api.storage import migration
 from navarch.api.well_known import OUT_OF_SERVICE
 from navarch.client.interface import Resource
 from navarch.client.resources import NODES, PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, PODS
@@ -68,7 +69,7 @@ class AttachDetachController:
         """By node and attachment: since when it is not wanted, on the clock that nobody sets."""
         self.watches = (
             Watch(NODES, lambda old, new, caches: [Key("", (new or old or {})["metadata"]["name"])]),
-            Watch(PODS, _pod_changed, {"node": _node_index, "claim": claim_index}),
+            Watch(PODS, _pod_changed, {"node": _node_index, "claim": claim_index, "inline": _inline_index}),
             Watch(PERSISTENT_VOLUME_CLAIMS, _claim_changed),
             Watch(PERSISTENT_VOLUMES, _volume_changed),
             Watch(ATTACHMENTS, self._attachment_changed, {"node": _attached_to, "volume": _attached_volume}),
@@ -95,9 +96,8 @@ class AttachDetachController:
             ]
             for name in wanted
         }
-        named = [volume for each in attachments for volume in _attached_volume(each)]
-        known = {name: caches[PERSISTENT_VOLUMES].get("", name) for name in named}
-        volumes = {name: volume for name, volume in known.items() if volume is not None}
+        named = (migration.attached_by(each, caches[PERSISTENT_VOLUMES].get) for each in attachments)
+        volumes = {volume["metadata"]["name"]: volume for volume in named if volume is not None}
         spare = [a["metadata"]["name"] for a in attachments if not any(v in wanted for v in _attached_volume(a))]
         known, now = self._unwanted.get(key.name, {}), self._world.monotonic()
         unwanted = {name: wall_time(self._world, known.get(name, now)) for name in spare}
@@ -118,6 +118,7 @@ class AttachDetachController:
         if new is None:  # others may have waited for it
             for name in _attached_volume(attachment):
                 keys += _volume_changed(None, caches[PERSISTENT_VOLUMES].get("", name), caches)
+                keys += [Key("", node) for pod in caches[PODS].by_index("inline", name) for node in _node_index(pod)]
         return keys
 
     def reconcile(self, observed: Observed, now: float) -> Plan:
@@ -144,9 +145,9 @@ class AttachDetachController:
 def _is_ours(attachment: Obj, caches: Caches) -> bool:
     """Whether the controller made it, which its name shows; those that others make are theirs to delete."""
     name = attachment["metadata"]["name"]
-    volumes = [caches[PERSISTENT_VOLUMES].get("", volume) for volume in _attached_volume(attachment)]
-    if volumes and volumes[0] is not None and volumes[0]["spec"].get("csi"):
-        return name == attachment_name(volumes[0], attachment["spec"]["nodeName"])
+    volume = migration.attached_by(attachment, caches[PERSISTENT_VOLUMES].get)
+    if volume is not None and volume["spec"].get("csi"):
+        return name == attachment_name(volume, attachment["spec"]["nodeName"])
     return _is_made_up(name) is not None
 
 
@@ -154,13 +155,14 @@ _is_made_up = re.compile("csi-[0-9a-f]{64}", re.ASCII).fullmatch
 
 
 def _volumes_of(pod: Obj, caches: Caches) -> Iterable[Obj]:
-    """The CSI volumes of a pod's bound claims that must be attached."""
+    """The CSI volumes of a pod's bound claims that must be attached, and the disks that it names itself."""
+    yield from migration.inline_volumes(pod)
     for name in claims_of(pod):
         claim = caches[PERSISTENT_VOLUME_CLAIMS].get(pod["metadata"]["namespace"], name)
         if claim is None or (claim.get("status") or {}).get("phase") != "Bound":
             continue
         volume = caches[PERSISTENT_VOLUMES].get("", claim["spec"].get("volumeName", ""))
-        if volume is None or volume["spec"].get("csi") is None:
+        if volume is None or (volume := migration.as_csi(volume))["spec"].get("csi") is None:
             continue
         driver = caches[DRIVERS].get("", volume["spec"]["csi"]["driver"])
         if driver is None or driver["spec"].get("attachRequired", True):
@@ -222,7 +224,9 @@ def _attach(observed: Observed, volume: Obj, plan: Plan) -> None:
     spec = {
         "attacher": volume["spec"]["csi"]["driver"],
         "nodeName": observed.name,
-        "source": {"persistentVolumeName": name},
+        "source": {"persistentVolumeName": name}
+        if "uid" in volume["metadata"]
+        else {"inlineVolumeSpec": volume["spec"]},
     }
     made = {"metadata": {"name": attachment_name(volume, observed.name)}, "spec": spec}
     plan.actions.append(Create(ATTACHMENTS, made, exists_ok=True))
@@ -242,14 +246,18 @@ def _attached_to(attachment: Obj) -> Iterable[str]:
 
 
 def _attached_volume(attachment: Obj) -> Sequence[str]:
-    name = attachment["spec"]["source"].get("persistentVolumeName")
+    name = migration.attached_name(attachment)
     return (name,) if name else ()
 
 
+def _inline_index(pod: Obj) -> Sequence[str]:
+    return [volume["metadata"]["name"] for volume in migration.inline_volumes(pod)]
+
+
 def _pod_changed(old: Obj | None, new: Obj | None, caches: Caches) -> Iterable[Key]:
-    """Only pods with claims, and only what moves them: their node and their end."""
+    """Only pods with claims or disks, and only what moves them: their node and their end."""
     pod = new or old
-    if pod is None or not any(True for _ in claims_of(pod)):
+    if pod is None or not (claims_of(pod) or _inline_index(pod)):
         return ()
     same = old is not None and new is not None and _state(old) == _state(new)
     return () if same else [Key("", name) for name in _node_index(pod)]
@@ -271,7 +279,7 @@ def _claim_changed(old: Obj | None, new: Obj | None, caches: Caches) -> Iterable
 
 def _volume_changed(old: Obj | None, new: Obj | None, caches: Caches) -> Iterable[Key]:
     volume = new or old
-    if volume is None or volume["spec"].get("csi") is None:
+    if volume is None or migration.as_csi(volume)["spec"].get("csi") is None:
         return ()
     reference = volume["spec"].get("claimRef")
     return _users(reference["namespace"], reference["name"], caches) if reference else ()

@@ -10,7 +10,7 @@ from dataclasses import dataclass
 
 from navarch.api import objects
 from navarch.api.core.persistentvolumeclaim import class_of
-from navarch.api.storage import matching
+from navarch.api.storage import matching, migration
 from navarch.api.storage.matching import BETA_PROVISIONER, BIND_COMPLETED, BOUND_BY_CONTROLLER, PROVISIONER, annotated
 from navarch.client.resources import PERSISTENT_VOLUME_CLAIMS
 from navarch.controllers.volumes import binding
@@ -19,7 +19,7 @@ from navarch.machinery.types import Obj
 
 IN_TREE = "kubernetes.io/"
 MIGRATED = {
-    "kubernetes.io/aws-ebs": "ebs.csi.aws.com",
+    migration.AWS_EBS: migration.EBS_DRIVER,
     "kubernetes.io/azure-disk": "disk.csi.azure.com",
     "kubernetes.io/azure-file": "file.csi.azure.com",
     "kubernetes.io/cinder": "cinder.csi.openstack.org",

@@ -10,7 +10,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 
 from navarch.api import objects
-from navarch.api.storage import matching
+from navarch.api.storage import matching, migration
 from navarch.api.storage.matching import PROVISIONED_BY, annotated
 from navarch.client.resources import PERSISTENT_VOLUMES, PODS
 from navarch.controllers.volumes import binding
@@ -127,7 +127,7 @@ def _delete(volume: Obj, plan: Plan) -> None:
     temporary folders."""
     spec = volume["spec"]
     provisioner = objects.annotations_of(volume).get(PROVISIONED_BY, "")
-    external = provisioner and not provisioner.startswith("kubernetes.io/")
+    external = provisioner == migration.AWS_EBS or (provisioner and not provisioner.startswith("kubernetes.io/"))
     if external or annotated(volume, matching.MIGRATED_TO) or spec.get("csi") is not None:
         plan.reasons.append("its provisioner deletes it")
         return

@@ -15,18 +15,16 @@ from typing import Protocol
 
 import orjson
 
-from navarch.client.interface import Client, Resource
-from navarch.client.resources import NODES
-from navarch.kubelet.csi.wire import NODE, REGISTRATION, codec
+from navarch.client.interface import Client
+from navarch.client.resources import CSI_DRIVERS, CSI_NODES, NODES
+from navarch.kubelet.csi.wire import NODE, REGISTRATION, Tree, codec
 from navarch.kubelet.inotify import IN_CREATE, IN_DELETE, IN_MOVED, FolderWatch
-from navarch.kubelet.plugin_socket import Endpoint, PluginError
+from navarch.kubelet.plugin_socket import CALL_SECONDS, Endpoint, PluginError
 from navarch.machinery.clock import World
 from navarch.machinery.errors import StatusError
 from navarch.machinery.types import Obj
 
 log = logging.getLogger(__name__)
-CSI_DRIVERS = Resource("storage.k8s.io", "v1", "csidrivers", namespaced=False)
-CSI_NODES = Resource("storage.k8s.io", "v1", "csinodes", namespaced=False)
 NODE_IDS = "csi.volume.kubernetes.io/nodeid"
 RELIST_SECONDS = 60.0
 RETRY_SECONDS = 2.0
@@ -44,12 +42,22 @@ class Plugins(Protocol):
     async def forget(self, name: str, endpoint: Path) -> None: ...
 
 
+class NodeService(Protocol):
+    """A driver's side of the node: behind its socket, or in this process."""
+
+    async def call(self, service: str, method: str, request: Tree, seconds: float = CALL_SECONDS) -> Tree:
+        """Raises PluginError."""
+        ...
+
+    async def close(self) -> None: ...
+
+
 @dataclass(frozen=True, slots=True)
 class Driver:
     """A driver on this node."""
 
     name: str
-    node: Endpoint
+    node: NodeService
     capabilities: Collection[int]
     node_id: str
     topology: Mapping[str, str] = field(default_factory=dict)
@@ -83,6 +91,7 @@ class CsiRegistry:
         """Type of plugin -> who else knows what to do with it."""
         self._folder, self._name, self._client, self._world = root / "plugins_registry", name, client, world
         self._drivers: dict[str, Driver] = {}
+        self._built_in: dict[str, NodeService] = {}
         self._sockets: dict[Path, tuple[str, str, Path]] = {}
         """Socket -> type and name of the plugin that registered by it, and where it is spoken to."""
         self._looked: dict[str, float] = {}
@@ -93,6 +102,11 @@ class CsiRegistry:
 
     def get(self, name: str) -> Driver | None:
         return self._drivers.get(name)
+
+    def add_built_in(self, name: str, node: NodeService) -> None:
+        """Adds a driver that runs in this process. One of the same name that registers by a socket takes its place."""
+        self._built_in[name] = node
+        self._poke.set()
 
     def start(self) -> None:
         self._folder.mkdir(parents=True, exist_ok=True)
@@ -170,6 +184,8 @@ class CsiRegistry:
         well = True
         for socket in sorted(there - self._sockets.keys()):
             well &= await self._register(socket)
+        for name in self._built_in.keys() - self._drivers.keys():
+            await self._take(name, self._built_in[name])
         return well
 
     async def _register(self, socket: Path) -> bool:
@@ -182,7 +198,7 @@ class CsiRegistry:
                     await self._others[kind].register(name, endpoint, info.get("supported_versions") or [])
                     self._sockets[socket] = (kind, name, endpoint)
                 elif kind == "CSIPlugin":
-                    await self._take(name, endpoint)
+                    await self._take(name, Endpoint(endpoint, codec))
                     self._sockets[socket] = (kind, name, endpoint)
                 else:
                     self._sockets[socket] = ("", "", endpoint)
@@ -201,15 +217,14 @@ class CsiRegistry:
             await registration.close()
         return True
 
-    async def _take(self, name: str, endpoint: Path) -> None:
-        driver = await self._ask(name, endpoint)
+    async def _take(self, name: str, node: NodeService) -> None:
+        driver = await self._ask(name, node)
         await self._publish(driver, name)
         before, self._drivers[name] = self._drivers.get(name), driver
         if before is not None:
             await before.node.close()
 
-    async def _ask(self, name: str, endpoint: Path) -> Driver:
-        node = Endpoint(endpoint, codec)
+    async def _ask(self, name: str, node: NodeService) -> Driver:
         try:
             info = await node.call(NODE, "NodeGetInfo", {}, REGISTRATION_SECONDS)
             answer = await node.call(NODE, "NodeGetCapabilities", {}, REGISTRATION_SECONDS)

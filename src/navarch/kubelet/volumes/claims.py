@@ -8,6 +8,7 @@ from __future__ import annotations
 from pathlib import Path
 from typing import NamedTuple
 
+from navarch.api.storage import migration
 from navarch.client.interface import Client
 from navarch.client.resources import PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES
 from navarch.kubelet.volumes import ownership
@@ -73,7 +74,7 @@ async def claimed(client: Client, volume: Obj, pod: Obj) -> Claimed:
             raise VolumeError(f"failed to fetch PVC from API server: {error}") from None
         bound = check_claim(claim, volume, pod)
         try:
-            found = await client.get(PERSISTENT_VOLUMES, bound)
+            found = migration.as_csi(await client.get(PERSISTENT_VOLUMES, bound))
         except (StatusError, ConnectionError) as error:
             raise VolumeError(f"failed to fetch PV {bound} from API server: {error}") from None
         check_volume(found, claim)

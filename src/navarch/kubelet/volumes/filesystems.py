@@ -20,6 +20,8 @@ FORCE = {"xfs": "-f", "btrfs": "-f"}
 """What tells mkfs not to ask; ext's is -F."""
 NOTHING_FOUND = 2
 """blkid's exit code where a device holds nothing that it knows."""
+MENDED = 1
+"""e2fsck's exit code where it has put something right."""
 
 
 async def nfs(source: Obj, folder: Path, read_only: bool, options: Sequence[str] = ()) -> None:
@@ -68,6 +70,14 @@ async def grow(path: Path, folder: Path) -> None:
     code, said = await _run(FORMAT_SECONDS, *words)
     if code:
         raise VolumeError(f"resize of device {path} failed: exit status {code}. {words[0]} output: {said.strip()}")
+
+
+async def grow_unmounted(path: Path) -> None:
+    """Lets an ext file system that is not mounted fill its device. Raises VolumeError."""
+    for words, worst in ((("e2fsck", "-f", "-p"), MENDED), (("resize2fs",), 0)):
+        code, said = await _run(FORMAT_SECONDS, *words, str(path))
+        if not 0 <= code <= worst:
+            raise VolumeError(f"resize of device {path} failed: exit status {code}. {words[0]} output: {said.strip()}")
 
 
 async def _mount(kind: str, what: str, folder: Path, read_only: bool, options: Sequence[str]) -> None:

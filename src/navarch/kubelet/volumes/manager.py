@@ -10,6 +10,7 @@ from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any, NamedTuple, Protocol
 
+from navarch.api.storage import migration
 from navarch.client.interface import Client
 from navarch.kubelet.metrics import Measures
 from navarch.kubelet.volumes import atomic, claims, expansion, filesystems, mounting, ownership, payload
@@ -148,13 +149,9 @@ class VolumeManager:
         if "persistentVolumeClaim" in volume or "ephemeral" in volume:
             return await self._persistent(pod, volume)
         if "csi" in volume and self._csi is not None:
-            key, source = (pod["metadata"]["uid"], volume["name"]), volume["csi"]
-            if key not in self._inline:
-                path = await self._through_driver(pod, volume["name"], source, None, False)
-                self._inline[key] = HostVolume(path, bool(source.get("readOnly")))
-            else:
-                await self._tell_again(pod, volume["name"], source, None, False)
-            return self._inline[key]
+            return await self._in_pod(pod, volume["name"], volume["name"], volume["csi"], None)
+        if (disk := migration.inline_volume(volume)) and self._csi is not None:
+            return await self._in_pod(pod, volume["name"], disk["metadata"]["name"], disk["spec"]["csi"], disk["spec"])
         if "nfs" in volume:
             folder = self._folder(pod, "nfs", volume["name"])
             await filesystems.nfs(volume["nfs"], folder, False)
@@ -180,6 +177,16 @@ class VolumeManager:
         stamp = datetime.fromtimestamp(self._world.now(), UTC).strftime("%Y_%m_%d_%H_%M_%S.%f")
         atomic.write(folder, content, group, stamp)
         return HostVolume(str(folder), True)
+
+    async def _in_pod(self, pod: Obj, name: str, own: str, source: Obj, spec: Obj | None) -> HostVolume:
+        """Mounts a driver's volume that is written into the pod. `name` is the pod's name for it, `own` the node's."""
+        key = (pod["metadata"]["uid"], name)
+        if key not in self._inline:
+            path = await self._through_driver(pod, own, source, spec, False)
+            self._inline[key] = HostVolume(path, bool(source.get("readOnly")))
+        else:
+            await self._tell_again(pod, own, source, spec, False)
+        return self._inline[key]
 
     async def _persistent(self, pod: Obj, volume: Obj) -> HostVolume:
         key = (pod["metadata"]["uid"], volume["name"])

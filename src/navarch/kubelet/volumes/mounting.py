@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import Any
 
 MS_BIND, MS_NOSUID, MS_NODEV, MS_PRIVATE, MS_SHARED = 0x1000, 0x2, 0x4, 1 << 18, 1 << 20
+MS_RDONLY, MS_REMOUNT = 0x1, 0x20
 DETACH = 2
 ESCAPE = re.compile(rb"\\([0-7]{3})")
 """How mountinfo writes spaces and the like."""
@@ -35,6 +36,11 @@ def tmpfs(target: Path, size: int) -> None:
 
 def bind(source: str, target: Path) -> None:
     _mount(source, str(target), "", MS_BIND, "")
+
+
+def make_read_only(bound: Path) -> None:
+    """Other places that show the same file system stay writable."""
+    _mount("none", str(bound), "", MS_REMOUNT | MS_BIND | MS_RDONLY, "")
 
 
 def share_alone(target: Path) -> None:

@@ -11,6 +11,7 @@ from typing import Any
 import numpy as np
 
 from navarch.api.core.persistentvolumeclaim import class_of
+from navarch.api.storage import migration
 from navarch.machinery.types import Key, Obj
 from navarch.scheduler.framework.interface import Refusal, Rejected, View
 from navarch.scheduler.state.nodes import Ints
@@ -123,12 +124,12 @@ def _handles(pod: PodInfo, storage: Storage) -> Iterator[tuple[str, str]]:
             continue
         volume = storage.volumes.get(claim["spec"].get("volumeName", ""))
         if volume is not None:
-            if source := volume["spec"].get("csi"):
+            if source := migration.as_csi(volume)["spec"].get("csi"):
                 yield f"{source['driver']}/{source['volumeHandle']}", source["driver"]
             continue
         storage_class = storage.classes.get(class_of(claim))
         if storage_class is not None:
-            yield f"{pod.key.namespace}/{name}", storage_class["provisioner"]
+            yield f"{pod.key.namespace}/{name}", migration.driver_of(storage_class["provisioner"])
 
 
 def _attached(storage: Storage) -> Mapping[str, Mapping[str, str]]:
@@ -136,7 +137,7 @@ def _attached(storage: Storage) -> Mapping[str, Mapping[str, str]]:
     found: dict[str, dict[str, str]] = {}
     for attachment in storage.attachments.values():
         spec = attachment["spec"]
-        volume = storage.volumes.get((spec.get("source") or {}).get("persistentVolumeName", ""))
+        volume = migration.attached_by(attachment, lambda _, name: storage.volumes.get(name))
         if volume and (source := volume["spec"].get("csi")):
             handle = f"{source['driver']}/{source['volumeHandle']}"
             found.setdefault(spec["nodeName"], {})[handle] = source["driver"]
