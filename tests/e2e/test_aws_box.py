@@ -92,3 +92,54 @@ def test_what_the_box_has_answered_outlasts_a_kill_and_down(boxed: Cluster) -> N
     assert not box.is_ready(boxed.config)
     boxed.up()
     assert aws(boxed, "secretsmanager", "get-secret-value", "--secret-id", "kept")["SecretString"] == "for good"
+
+
+def _holder(name: str, **spec: Any) -> list[dict[str, Any]]:
+    """Returns a claim as the course writes it, and a pod that mounts it at /data."""
+    asked = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "5Gi"}}, "storageClassName": "gp2"}
+    mounts = [{"name": "data", "mountPath": "/data"}]
+    pod = {
+        "terminationGracePeriodSeconds": 0,
+        "containers": [{"name": "main", "image": "busybox", "command": ["sleep", "3600"], "volumeMounts": mounts}],
+        "volumes": [{"name": "data", "persistentVolumeClaim": {"claimName": name}}],
+    }
+    kinds = (("PersistentVolumeClaim", asked | spec), ("Pod", pod))
+    return [{"apiVersion": "v1", "kind": kind, "metadata": {"name": name}, "spec": each} for kind, each in kinds]
+
+
+def test_data_on_ebs_outlives_its_pod_grows_and_is_restored_from_a_snapshot(boxed: Cluster) -> None:
+    def shell(name: str, script: str) -> str:
+        boxed.kubectl("wait", "--for=condition=Ready", f"pod/{name}", "--timeout=90s")
+        return boxed.kubectl("exec", name, "--", "sh", "-c", script).stdout.strip()
+
+    claim, pod = _holder("ebs")
+    boxed.apply(claim, pod)
+    assert shell("ebs", "echo kept > /data/file && sync && grep ' /data ' /proc/mounts").startswith("/dev/loop")
+    kind, named = {"apiVersion": "snapshot.storage.k8s.io/v1"}, {"metadata": {"name": "ebs"}}
+    taken = {"volumeSnapshotClassName": "ebs", "source": {"persistentVolumeClaimName": "ebs"}}
+    boxed.apply(
+        {**kind, **named, "kind": "VolumeSnapshotClass", "driver": "ebs.csi.aws.com", "deletionPolicy": "Delete"},
+        {**kind, **named, "kind": "VolumeSnapshot", "spec": taken},
+    )
+    boxed.kubectl("wait", "--for=jsonpath={.status.readyToUse}=true", "volumesnapshot/ebs", "--timeout=90s")
+    shell("ebs", "echo later >> /data/file")
+    boxed.apply(
+        *_holder("copy", dataSource={"apiGroup": "snapshot.storage.k8s.io", "kind": "VolumeSnapshot", "name": "ebs"})
+    )
+
+    boxed.kubectl("patch", "pvc", "ebs", "-p", '{"spec":{"resources":{"requests":{"storage":"6Gi"}}}}')
+    boxed.kubectl("delete", "pod", "ebs")
+    boxed.kubectl("wait", "--for=condition=FileSystemResizePending", "pvc/ebs", "--timeout=90s")
+    wait_for(
+        "it is detached",
+        lambda: boxed.get("pvc", "ebs")["spec"]["volumeName"] not in boxed.kubectl("get", "volumeattachments").stdout,
+    )
+    boxed.apply(pod)
+    assert shell("ebs", "cat /data/file") == "kept\nlater"
+    assert int(shell("ebs", "df -k /data | tail -1").split()[1]) > 5.5 * 2**20
+    assert boxed.get("pvc", "ebs")["status"]["capacity"] == {"storage": "6Gi"}
+    assert shell("copy", "cat /data/file") == "kept"
+
+    boxed.kubectl("delete", "pod/ebs", "pod/copy", "volumesnapshot/ebs", "pvc/ebs", "pvc/copy")
+    wait_for("the volumes are gone", lambda: not boxed.get("pv")["items"])
+    assert not aws(boxed, "ec2", "describe-volumes", "--filters", "Name=tag-key,Values=CSIVolumeName")["Volumes"]
