@@ -83,6 +83,44 @@ def test_a_pod_reaches_dynamodb_with_its_role_and_the_administrator_logs_in(boxe
     assert "is not authorized to perform: dynamodb:DeleteTable" in said
 
 
+def test_services_and_ingresses_are_reached_through_load_balancers(boxed: Cluster) -> None:
+    """The pod is on the local node. Without node ports, the Ingress has it as its target; the Service has the instances."""
+    container = {"name": "ngx", "image": "nginx"}
+    metadata, ports = {"name": "ngx", "labels": {"app": "ngx"}}, {"selector": {"app": "ngx"}, "ports": [{"port": 80}]}
+    backend = {"service": {"name": "inner", "port": {"number": 80}}}
+    boxed.apply(
+        {
+            "apiVersion": "v1",
+            "kind": "Pod",
+            "metadata": metadata,
+            "spec": {"nodeName": boxed.config.nodes[1].name, "containers": [container]},
+        },
+        {"apiVersion": "v1", "kind": "Service", "metadata": metadata, "spec": {**ports, "type": "LoadBalancer"}},
+        {"apiVersion": "v1", "kind": "Service", "metadata": {"name": "inner"}, "spec": ports},
+        {
+            "apiVersion": "networking.k8s.io/v1",
+            "kind": "Ingress",
+            "metadata": metadata,
+            "spec": {"ingressClassName": "alb", "defaultBackend": backend},
+        },
+    )
+    names = [
+        wait_for(kind, lambda kind=kind: boxed.get(kind, "ngx")["status"]["loadBalancer"]["ingress"][0]["hostname"])
+        for kind in ("service", "ingress")
+    ]
+    addresses = {line.split()[1]: line.split()[0] for line in boxed.hosts_file.read_text().splitlines()}
+    for name in names:
+        wait_for(name, lambda name=name: run("curl", "-fsS", "-m5", "--noproxy", "*", f"http://{addresses[name]}"))
+    for node in boxed.config.nodes:
+        container = {"name": "ask", "image": "busybox", "command": ["wget", "-qO-", *(f"http://{n}" for n in names)]}
+        spec = {"nodeName": node.name, "restartPolicy": "OnFailure", "containers": [container]}
+        boxed.apply({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": f"lb-{node.layout.number}"}, "spec": spec})
+    for name in ("lb-1", "lb-2"):
+        wait_for(name, lambda name=name: boxed.get("pod", name)["status"]["phase"] == "Succeeded")
+    boxed.kubectl("delete", "service/ngx", "ingress/ngx", "pod/ngx")
+    wait_for("the names are gone", lambda: not boxed.hosts_file.read_text())
+
+
 def test_what_the_box_has_answered_outlasts_a_kill_and_down(boxed: Cluster) -> None:
     aws(boxed, "secretsmanager", "create-secret", "--name", "kept", "--secret-string", "for good")
     killed = boxed.process("box")
