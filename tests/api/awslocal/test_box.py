@@ -274,6 +274,21 @@ async def test_what_was_answered_is_kept(tmp_path: Path) -> None:
         assert reservation["Instances"][0]["State"]["Name"] == "terminated"
 
 
+async def test_a_write_that_cannot_be_kept_is_taken_back(box: RunningBox) -> None:
+    from moto.sqs.models import sqs_backends
+
+    def spoil() -> None:
+        queue: Any = sqs_backends[ACCOUNT][box.region].create_queue("spoilt")
+        queue.tags = (tag for tag in ())
+
+    await box.admin.call("sqs", "create_queue", QueueName="before")
+    with pytest.raises(TypeError):
+        await box.in_moto(spoil, "sqs")
+    await box.admin.call("sqs", "create_queue", QueueName="after")
+    urls = (await box.admin.call("sqs", "list_queues"))["QueueUrls"]
+    assert [url.rpartition("/")[2] for url in urls] == ["before", "after"]
+
+
 CONFINED = """
 import asyncio, pathlib, sys
 from navarch.awslocal.core import tuning

@@ -29,6 +29,7 @@ from navarch.host.files import sync_folder, write_atomically
 
 SUFFIX = ".pickle"
 _LOCKS: dict[type, Any] = {type(make()): make for make in (threading.RLock, threading.Condition)}
+_VIEWS = {type(view) for view in ({}.keys(), {}.values(), {}.items())}
 _LOCK = type(threading.Lock())
 
 
@@ -47,24 +48,39 @@ class Keeper:
             unfinished.unlink()
         self._contents = {path.name for path in self._objects.iterdir()}
         for path in sorted(self._folder.glob(f"*{SUFFIX}")):
-            try:
-                with path.open("rb") as file:
-                    _restore(*_Unpickler(file, self._objects).load())
-            except Exception as error:
-                raise DamagedError(
-                    f"{path} cannot be read with moto {moto.__version__} ({error!r}); install the moto that wrote it, "
-                    "or remove the file and lose what it has"
-                ) from None
+            self._load(path)
         self._counts = {group: len(found) for group, found in _backends().items()}
+
+    def _load(self, path: Path) -> None:
+        try:
+            with path.open("rb") as file:
+                _restore(*_Unpickler(file, self._objects).load())
+        except Exception as error:
+            raise DamagedError(
+                f"{path} cannot be read with moto {moto.__version__} ({error!r}); install the moto that wrote it, "
+                "or remove the file and lose what it has"
+            ) from None
 
     def save(self, services: Iterable[str]) -> None:
         """Keeps these services, and those that have come to a new region: even a read makes its default VPC."""
         written = {SERVICES[service].group for service in services}
         for group, found in _backends().items():
             if group in written or len(found) != self._counts.get(group):
-                self._save(group, found)
+                try:
+                    self._save(group, found)
+                except Exception:  # the disk is full, or moto has made what cannot be pickled
+                    self._undo(group, found)
+                    raise
         if written:
             reset_model_data()  # or moto holds on to every object that it has ever made
+
+    def _undo(self, group: str, backends: list[Any]) -> None:
+        """Goes back to what is on the disk, so that nobody sees what was not kept, and later writes do not fail for it."""
+        for backend in backends:
+            backend.reset()
+        self._digests.pop(group, None)
+        if (path := self._folder / f"{group}{SUFFIX}").exists():
+            self._load(path)
 
     def _save(self, group: str, backends: list[Any]) -> None:
         data = io.BytesIO()
@@ -141,6 +157,8 @@ class _Pickler(pickle.Pickler):
         if kind is Content:
             self.contents.add(obj.path.name)
             return _content, (obj.path.name,)
+        if kind in _VIEWS:
+            return list, (list(obj),)
         if kind is _LOCK:
             return _lock, ()
         if kind in _LOCKS:
