@@ -21,6 +21,8 @@ from navarch.machinery.types import Obj
 
 PORT = 28080
 """Every load balancer has an address of its own, so all can have the same port."""
+TRUSTING = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+TRUSTING.check_hostname, TRUSTING.verify_mode = False, ssl.CERT_NONE
 Reader, Writer = asyncio.StreamReader, asyncio.StreamWriter
 
 
@@ -146,6 +148,14 @@ async def test_a_network_load_balancer_keeps_connections_through_changes(account
     writer.write(b"still")
     assert await reader.readexactly(5) == b"still"
 
+    others = [{"Id": "127.0.0.1", "Port": await account.server(web(status))} for status in (201, 202)]
+    await account.call("register_targets", TargetGroupArn=group, Targets=others)
+    await account.health(group)
+    for sticky, answers in ("false", 2), ("true", 1):
+        attributes = [{"Key": "stickiness.enabled", "Value": sticky}, {**proxied[0], "Value": "false"}]
+        await account.call("modify_target_group_attributes", TargetGroupArn=group, Attributes=attributes)
+        assert len({await exchange(address, get("/")) for _ in range(2)}) == answers
+
     await account.call("delete_load_balancer", LoadBalancerArn=listener["LoadBalancerArn"])
     assert await reader.read() == b""
     assert account.part.machine.hosts.read_text() == ""
@@ -239,14 +249,12 @@ async def test_tls_ends_at_the_load_balancer_with_the_certificate_for_the_name(a
         "b", "network", "TCP", await account.group("b", "TCP", await account.server(echo))
     )
     await account.call("modify_listener", ListenerArn=listener["ListenerArn"], Protocol="TLS", Certificates=[first])
-    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
-    context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
     for address, name, shown, expected in (
         (secure, "www.shop.test", b"*.shop.test", b"X-Forwarded-Proto: https"),
         (secure, "other.test", b"first.test", b"200 So"),
         (plain, "other.test", b"first.test", get("/")),
     ):
-        reader, writer = await asyncio.open_connection(address, PORT, ssl=context, server_hostname=name)
+        reader, writer = await asyncio.open_connection(address, PORT, ssl=TRUSTING, server_hostname=name)
         assert shown in writer.get_extra_info("ssl_object").getpeercert(True)
         writer.write(get("/"))
         await reader.readuntil(expected)
@@ -288,6 +296,15 @@ async def test_a_classic_load_balancer_reaches_only_instances_that_are_here(acco
             "Instance",
         ]:
             await asyncio.sleep(0.1)
+
+    pages, certificate = await account.server(web(200)), (await account.certificate("old.test"))["CertificateArn"]
+    for front, protocol, expected in (PORT + 1, "HTTPS", b"X-Forwarded-Proto: https"), (PORT + 2, "SSL", get("/")):
+        listener = {"Protocol": protocol, "LoadBalancerPort": front, "InstancePort": pages}
+        await classic("create_load_balancer_listeners", Listeners=[{**listener, "SSLCertificateId": certificate}])
+        reader, writer = await asyncio.open_connection(address, front, ssl=TRUSTING)
+        writer.write(get("/"))
+        await reader.readuntil(expected)
+        writer.transport.abort()
 
 
 async def test_what_aws_refuses_is_refused(account: Account) -> None:
