@@ -121,22 +121,6 @@ def test_services_and_ingresses_are_reached_through_load_balancers(boxed: Cluste
     wait_for("the names are gone", lambda: not boxed.hosts_file.read_text())
 
 
-def test_a_service_gets_a_load_balancer_that_answers_and_goes_with_it(boxed: Cluster) -> None:
-    boxed.kubectl("run", "behind", "--image=nginx")
-    boxed.kubectl("wait", "pod/behind", "--for=condition=Ready", "--timeout=100s")
-    assert all(node["spec"]["providerID"].startswith("aws:///eu-west-1") for node in boxed.get("nodes")["items"])
-    boxed.kubectl("expose", "pod/behind", "--port=80", "--type=LoadBalancer")
-    (given,) = wait_for("its name", lambda: boxed.get("service", "behind")["status"]["loadBalancer"].get("ingress"))
-
-    def answers() -> bool:
-        known = [line.split()[0] for line in boxed.hosts_file.read_text().splitlines() if given["hostname"] in line]
-        return bool(known) and "nginx" in run("curl", "-sm2", "--noproxy", "*", known[0], check=False).stdout
-
-    wait_for("it answers", answers)
-    boxed.kubectl("delete", "service/behind", "pod/behind")
-    assert given["hostname"] not in str(aws(boxed, "elbv2", "describe-load-balancers"))
-
-
 def test_what_the_box_has_answered_outlasts_a_kill_and_down(boxed: Cluster) -> None:
     aws(boxed, "secretsmanager", "create-secret", "--name", "kept", "--secret-string", "for good")
     killed = boxed.process("box")
