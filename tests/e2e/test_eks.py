@@ -76,7 +76,7 @@ def test_from_create_cluster_to_down(home: Cluster) -> None:
     aws(
         home,
         f"eks create-nodegroup --cluster-name Demo_1 --nodegroup-name small --node-role {ROLE} --subnets {subnet} "
-        "--instance-types t3.micro --scaling-config minSize=0,maxSize=2,desiredSize=1 --labels tier=web",
+        "--instance-types t3.micro --scaling-config minSize=0,maxSize=1,desiredSize=1 --labels tier=web",
     )
     wait_for("the group", lambda: eks.describe_nodegroup(**GROUP)["nodegroup"]["status"] == "ACTIVE", 120)
     (node,) = workers(api)

@@ -128,9 +128,11 @@ class Keeper:
                 with suppress(TimeoutError):
                     await asyncio.wait_for(self.due.wait(), TICK_SECONDS)
         finally:
-            for work in self._work.values():
-                if work.task:
-                    work.task.cancel()
+            tasks = [work.task for work in self._work.values() if work.task]
+            for task in tasks:
+                task.cancel()
+            await asyncio.gather(*tasks, return_exceptions=True)
+            self._work.clear()
 
     def _stamps(self) -> list[int]:
         """Returns what changes when `navarch up` or a builder gives a cluster another node."""
@@ -325,5 +327,5 @@ async def _run(job: builder.Job) -> tuple[int, str]:
     finally:
         with suppress(ProcessLookupError):
             process.kill()
-    code = await process.wait()
+        code = await process.wait()
     return code, said.decode(errors="replace").strip() or f"the builder ended with {code}; see the box's log"
