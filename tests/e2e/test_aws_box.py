@@ -165,8 +165,8 @@ def test_data_on_ebs_outlives_its_pod_grows_and_is_restored_from_a_snapshot(boxe
         *_holder("copy", dataSource={"apiGroup": "snapshot.storage.k8s.io", "kind": "VolumeSnapshot", "name": "ebs"})
     )
 
-    boxed.kubectl("patch", "pvc", "ebs", "-p", '{"spec":{"resources":{"requests":{"storage":"6Gi"}}}}')
     boxed.kubectl("delete", "pod", "ebs")
+    boxed.kubectl("patch", "pvc", "ebs", "-p", '{"spec":{"resources":{"requests":{"storage":"6Gi"}}}}')
     boxed.kubectl("wait", "--for=condition=FileSystemResizePending", "pvc/ebs", "--timeout=90s")
     wait_for(
         "it is detached",

@@ -20,7 +20,7 @@ PROGRAMS = {
     "mkfs.ext4": "e2fsprogs",
 }
 """Program -> the Debian package that has it."""
-OPTIONAL = {"losetup": "mount", "etcd": "etcd-server"}
+OPTIONAL = {"etcd": "etcd-server", "losetup": "mount"}
 """The same for programs that only some clusters need."""
 APPARMOR = Path("/sys/kernel/security/apparmor")
 """There where the kernel confines by AppArmor: the runtime then starts nothing without the parser of its profiles."""
