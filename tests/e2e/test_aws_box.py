@@ -121,6 +121,25 @@ def test_services_and_ingresses_are_reached_through_load_balancers(boxed: Cluste
     wait_for("the names are gone", lambda: not boxed.hosts_file.read_text())
 
 
+def test_an_ingress_of_the_class_alb_leads_to_pods_and_to_node_ports(boxed: Cluster) -> None:
+    boxed.kubectl("run", "shop", "--image=nginx")
+    boxed.kubectl("expose", "pod/shop", "--port=80", "--name=by-pod")
+    boxed.kubectl("expose", "pod/shop", "--port=80", "--name=by-node", "--type=NodePort")
+    boxed.kubectl("wait", "pod/shop", "--for=condition=Ready", "--timeout=100s")
+    rules = (f"--rule={name}.test/*={name}:80" for name in ("by-pod", "by-node"))
+    boxed.kubectl("create", "ingress", "shop", "--class=alb", *rules)
+    (given,) = wait_for("its name", lambda: boxed.get("ingress", "shop")["status"]["loadBalancer"].get("ingress"))
+
+    def status(host: str) -> str:
+        known = [line.split()[0] for line in boxed.hosts_file.read_text().splitlines() if given["hostname"] in line]
+        words = "curl", "-sm2", "--noproxy", "*", "-o/dev/null", "-w%{http_code}", f"-HHost: {host}"
+        return run(*words, known[0], check=False).stdout if known else ""
+
+    wait_for("it answers", lambda: [*map(status, ("by-pod.test", "by-node.test", "b.test"))] == ["200", "200", "404"])
+    boxed.kubectl("delete", "ingress/shop", "service/by-pod", "service/by-node", "pod/shop")
+    assert given["hostname"] not in str(aws(boxed, "elbv2", "describe-load-balancers"))
+
+
 def test_what_the_box_has_answered_outlasts_a_kill_and_down(boxed: Cluster) -> None:
     aws(boxed, "secretsmanager", "create-secret", "--name", "kept", "--secret-string", "for good")
     killed = boxed.process("box")

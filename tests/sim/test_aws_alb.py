@@ -24,6 +24,7 @@ from navarch.cloud.aws.controllers import Context
 from navarch.cluster.addons.classes import give_alb_classes, give_ingress_class
 from navarch.cluster.aws.joined import ALB_ACCOUNT, ALL_CONTROLLERS
 from navarch.controlloop.loop import ControllerLoop
+from navarch.ingress.gateway.gateway_status import abandoned_status
 from navarch.machinery.types import Obj
 from navarch.sim import virtual_time
 from navarch.testing.inprocess import api_server
@@ -215,6 +216,17 @@ async def _a_gateway_lives(scene: Scene) -> None:
         split[0]["weight"] = 1000
         await client.patch(HTTP_ROUTES, "web", {"spec": {"rules": [{"backendRefs": split}]}}, NS)
         assert await scene.writes() == ["modify_rule"]
+
+        made = await scene.hand.call("acm", "request_certificate", DomainName="a.test")
+        listeners = [listener("a", "HTTPS", 443, hostname="a.test"), listener("any", "HTTPS", 443)]
+        secure = {"metadata": {"annotations": notes(certificate_arn=made["CertificateArn"])}}
+        await client.patch(GATEWAYS, "front", secure | {"spec": {"listeners": listeners}}, NS)
+        await scene.writes()
+        assert {port: each["Protocol"] for port, each in (await scene.listeners()).items()} == {443: "HTTPS"}
+        assert [each["Actions"][0]["Type"] for each in await scene.rules(443)] == ["forward"]
+        served = await client.get(GATEWAYS, "front", NS)
+        assert abandoned_status(served, 0) == served["status"]  # the proxy's controller leaves it alone
+
         await client.delete(GATEWAYS, "front", NS)
         await scene.writes()
         assert ((await client.list(GATEWAYS)).items, await everything(scene.hand)) == ([], {})

@@ -71,6 +71,11 @@ def test_machines_that_never_become_nodes_are_given_up() -> None:
     assert done(node(), 2, 2, unnamed=True) == ["ScaleUpTimedOut"]
 
 
+def test_a_new_pod_has_groups_looked_for_where_there_were_none() -> None:
+    assert done(node(), groups=[], pending=[pod(uid="1")], age=5) == [("list_groups",)]
+    assert done(node(), groups=[], pending=[pod(uid="1")]) == []
+
+
 def test_a_drain_goes_on_from_its_taint_and_ends_one_way_or_the_other() -> None:
     assert done(node(DRAINED), pods={"n": [pod()]}) == ["evict"]
     assert done(node(DRAINED), now=9991) == []

@@ -45,8 +45,10 @@ class Autoscaler:
     def observe(self, key: Key, caches: Caches) -> Observed:
         moment, now = self._world.monotonic(), self._world.now()
         observed = Observed(moment=moment, age=moment - self._listed_at, memory=self._memory)
-        if not self._groups or observed.age == math.inf or any(map(_is_rival, caches[PODS].list("kube-system"))):
+        if observed.age == math.inf or any(map(_is_rival, caches[PODS].list("kube-system"))):
             return observed
+        if not self._groups:
+            return replace(observed, pending=caches[PODS].by_index(_PLACE, _WAITING)[:MAX_PENDING])
         by_machine = {each["spec"].get("providerID", ""): each for each in caches[NODES].list()}
         pasts = self._memory.groups
         groups = [group_of(each, by_machine, pasts.get(each.name, Past()), now, moment) for each in self._groups]

@@ -61,13 +61,15 @@ class Observed:
 
 
 def decide(observed: Observed, now: float) -> Plan:
-    busy = bool(observed.pending) or any(each.past.coming for each in observed.groups)
+    busy = bool(observed.pending and observed.groups) or any(each.past.coming for each in observed.groups)
     left = (BUSY_SECONDS if busy else REST_SECONDS) - observed.age
     memory = _memory(observed)
     calls = _give_up(observed) or _grow(observed)
     actions = calls or [*_refusals(observed), *_drain(observed, now), *_mark(observed, memory, now)]
     if left <= 0 or (observed.age > FRESH_SECONDS and any(not isinstance(each, Evict) for each in actions)):
         return Plan([Run("list_groups")], requeue_after=0, reasons=["the cloud is asked for its groups"])
+    if not observed.groups:  # a new pod has had them listed, since one may just have been made; it is told nothing
+        actions = []
     waits = [left, BUSY_SECONDS if observed.groups else left]
     for group in observed.groups:
         waits += [EVICT_SECONDS] if group.draining else []
