@@ -22,8 +22,12 @@ ACTIONS: dict[str, tuple[str, ...]] = {
     "SecurityGroups": _actions(
         "ec2",
         """DescribeSubnets DescribeSecurityGroups CreateSecurityGroup DeleteSecurityGroup CreateTags
-        AuthorizeSecurityGroupIngress RevokeSecurityGroupIngress
-        DescribeAccountAttributes DescribeAddresses DescribeInternetGateways DescribeVpcs""",
+        AuthorizeSecurityGroupIngress RevokeSecurityGroupIngress""",
+    ),
+    "AskedByLoadBalancingInOurName": _actions(
+        "ec2",
+        """DescribeAccountAttributes DescribeAddresses DescribeAvailabilityZones DescribeInternetGateways
+        DescribeNetworkInterfaces DescribeVpcPeeringConnections DescribeVpcs GetSecurityGroupsForVpc""",
     ),
     "LoadBalancers": _actions(
         "elasticloadbalancing",
