@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import base64
 import json
+import shlex
 from collections.abc import Awaitable, Callable, Generator
 from pathlib import Path
 from typing import Any
@@ -19,11 +20,13 @@ from navarch.cloud.aws import api as aws_api
 from navarch.cloud.aws.api import AwsApi, AwsError
 from navarch.cloud.aws.tags import as_dict, as_list
 from navarch.cluster import pki
-from navarch.cluster.aws.account import procedure, steps, wheel
+from navarch.cluster.aws.account import instance, procedure, steps, user_data, wheel
 from navarch.cluster.aws.account.observed import observe
 from navarch.cluster.aws.account.settings import NodeGroup, Place, Settings
+from navarch.cluster.aws.identity import access
 from navarch.cluster.errors import ClusterError
 from navarch.cluster.progress import Progress
+from navarch.host import config_file
 from navarch.machinery.types import Obj
 
 PLACE = Place("shop", "us-east-1", "123456789012")
@@ -151,7 +154,9 @@ async def test_with_a_crash_after_every_call_all_is_made_once_and_the_account_is
     assert not again.changes
 
     await what_controllers_make(api, (await observe(api, PLACE)).subnets[0], "web", OWNED)
-    removed = await with_a_crash_after_each_change(api, lambda api: procedure.remove(api, PLACE, Progress()))
+    removed = await with_a_crash_after_each_change(
+        api, lambda api: procedure.remove(api, PLACE, Progress(), with_data=True)
+    )
     assert len(set(removed)) == len(removed)
     assert await inventory(api) == before
 
@@ -175,6 +180,7 @@ async def test_instances_are_guarded_and_everything_is_tagged_even_if_answers_ge
     assert {"k8s.io/cluster-autoscaler/enabled", "k8s.io/cluster-autoscaler/shop"} < set(
         as_dict(seen.groups[0]["Tags"])
     )
+    assert [each["ProcessName"] for each in seen.groups[0]["SuspendedProcesses"]] == ["AZRebalance"]
     assert len(seen.templates) == 2
     for data in (each["LaunchTemplateData"] for each in seen.templates.values()):
         assert (data["MetadataOptions"]["HttpTokens"], data["MetadataOptions"]["HttpPutResponseHopLimit"]) == (
@@ -218,6 +224,16 @@ async def test_an_upgrade_takes_control_planes_first_and_goes_on_where_it_was(ap
         await procedure.make(api, PLACE, wanted, NEW, Progress())
 
 
+async def test_a_thing_that_is_listed_and_then_unknown_is_waited_out_but_a_denial_is_not(api: AwsApi) -> None:
+    codes = ["InvalidVpcID.NotFound", "NoSuchEntity", "UnauthorizedOperation"]
+
+    async def plan() -> steps.Plan:
+        raise AwsError(codes.pop(0), "no")
+
+    with pytest.raises(AwsError, match="UnauthorizedOperation"):
+        await steps.carry_out(api, plan, Progress())
+
+
 def navarch(*words: str) -> Result:
     return CliRunner().invoke(cli, ["aws", *words, "--region", "us-east-1"], catch_exceptions=False)
 
@@ -247,6 +263,39 @@ def test_the_commands_change_nothing_without_yes(api: AwsApi, tmp_path: Path) ->
     assert (navarch("delete", "shop").exit_code, asyncio.run(inventory(api))) == (1, made)
     assert (navarch("delete", "shop", "--yes").exit_code, asyncio.run(inventory(api))) == (0, before)
     assert not yaml.safe_load((tmp_path / "kubeconfig").read_text())["contexts"]
+
+
+def test_volumes_and_snapshots_stay_and_are_named(api: AwsApi) -> None:
+    async def with_data() -> tuple[str, str]:
+        settings = await small(api)
+        await api.call("s3", "create_bucket", Bucket=PLACE.bucket)
+        await api.call("s3", "put_object", Bucket=PLACE.bucket, Key="cluster.json", Body=config_file.encode(settings))
+        volume = (await api.call("ec2", "create_volume", AvailabilityZone="us-east-1a", Size=3))["VolumeId"]
+        snapshot = (await api.call("ec2", "create_snapshot", VolumeId=volume))["SnapshotId"]
+        await api.call("ec2", "create_tags", Resources=[volume, snapshot], Tags=OWNED)
+        return volume, snapshot
+
+    volume, snapshot = asyncio.run(with_data())
+    assert navarch("delete", "shop", "--with-data", "--dry-run").stdout.count(", with its data") == 2
+    _, after = navarch("delete", "shop", "--yes").stdout.split("is gone")
+    assert f"volume {volume} (3 GiB)" in after
+    assert f"snapshot {snapshot}" in after
+    assert asyncio.run(api.call("ec2", "describe_volumes", VolumeIds=[volume]))["Volumes"]
+    assert asyncio.run(api.call("ec2", "describe_snapshots", SnapshotIds=[snapshot]))["Snapshots"]
+
+
+async def test_the_creator_is_the_administrator_until_that_is_taken_back(api: AwsApi, tmp_path: Path) -> None:
+    settings = await procedure.settings_for(api, PLACE, {"image": await an_image(api)}, OLD)
+    script = user_data.script(PLACE, settings, "control-plane", "api")
+    (line,) = (each.removeprefix("orders=") for each in script.splitlines() if each.startswith("orders="))
+    orders = config_file.decode(shlex.split(line)[0], user_data.Orders)
+    instance.admit_creator(orders, tmp_path)
+    entry = access.load(tmp_path).entry((await api.call("sts", "get_caller_identity"))["Arn"])
+    assert entry
+    assert [grant.policy for grant in entry.grants] == [access.CLUSTER_ADMIN]
+    access.save(tmp_path, access.Access())
+    instance.admit_creator(orders, tmp_path)
+    assert not access.load(tmp_path).entries
 
 
 def test_another_cluster_of_that_name_is_neither_joined_nor_removed(api: AwsApi) -> None:

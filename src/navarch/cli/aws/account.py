@@ -184,21 +184,28 @@ def upgrade(name: str, region: str | None, dry_run: bool, yes: bool, release: st
     _change(name, region, work)
 
 
-@click.command("delete", short_help="Remove a cluster from an account, with its data.")
+@click.command("delete", short_help="Remove a cluster from an account.")
 @changing
-def delete(name: str, region: str | None, dry_run: bool, yes: bool) -> None:
-    """Remove a cluster from an account, with the load balancers, volumes and snapshots that it has made. Experimental.
+@click.option("--with-data", is_flag=True, help="Also remove its volumes and snapshots, whatever their reclaim policy.")
+def delete(name: str, region: str | None, dry_run: bool, yes: bool, with_data: bool) -> None:
+    """Remove a cluster from an account, with the load balancers that it has made. Experimental.
 
-    If it is interrupted, run it again.
+    Its EBS volumes and snapshots stay, and are named. If it is interrupted, run it again.
     """
 
     async def work(api: AwsApi, place: Place) -> None:
-        if not (lines := _lines(await procedure.plan_removal(api, place))):
+        kept = [] if with_data else await procedure.data_of(api, place)
+        if kept:
+            click.echo("\n  ".join(["These stay, and go on costing money (--with-data removes them too):", *kept]))
+        if not (lines := _lines(await procedure.plan_removal(api, place, with_data=with_data))):
             click.echo("The account has nothing of it.")
         elif not _only_shown("This would be removed:", lines, dry_run, yes):
-            await procedure.remove(api, place, Progress(click.echo))
+            await procedure.remove(api, place, Progress(click.echo), with_data=with_data)
             kubeconfig.remove_context(_context(place))
             click.echo(f"Cluster {name} is gone.")
+            if kept:
+                title = "These have stayed, and cost money until `aws ec2 delete-volume` or `delete-snapshot`:"
+                click.echo("\n  ".join([title, *kept]))
 
     _change(name, region, work)
 

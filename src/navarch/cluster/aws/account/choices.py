@@ -56,7 +56,10 @@ async def _refuse_a_namesake(api: AwsApi, place: Place) -> None:
         listed = await api.paginate("ec2", f"describe_{kind.lower()}s", f"{kind}s", Filters=[tagged], **owner)
         found += [each[f"{kind}Id"] for each in listed]
     if found:
-        raise ClusterError(f"{found[0]} belongs to another cluster called {place.name}; choose another name")
+        raise ClusterError(
+            f"{found[0]} belongs to another cluster called {place.name}, or is left of one; "
+            f"choose another name, or take the tag {cluster_tag(place.name)} off what is left"
+        )
 
 
 async def _zones(api: AwsApi, place: Place, types: list[str]) -> tuple[str, ...]:

@@ -11,6 +11,7 @@ import os
 import subprocess
 import time
 from dataclasses import replace
+from pathlib import Path
 
 from navarch.cloud.aws.api import AwsApi
 from navarch.cluster import discovery, invitation, pki, processes, state, tokens
@@ -18,6 +19,7 @@ from navarch.cluster.adminapi import AdminApi
 from navarch.cluster.aws.account import procedure
 from navarch.cluster.aws.account.settings import ADMIN, API_PORT, CONTROL_PLANE, KEYS_KEY, NODE, POD_CIDR, SERVICE_CIDR
 from navarch.cluster.aws.account.user_data import Orders
+from navarch.cluster.aws.identity import access
 from navarch.cluster.config import OWN_ETCD, ClusterConfig, url
 from navarch.cluster.errors import ClusterError
 from navarch.cluster.forks.lifecycle import rehearse
@@ -43,8 +45,15 @@ def boot(api: AwsApi, orders: Orders, layout: MachineLayout, progress: Progress)
     else:
         _join(api, orders, layout, progress)
     if config := state.load(layout):
+        admit_creator(orders, layout.state)
         with state.locked(layout.state_root), progress.step("secrets and the OIDC keys published"):
             _publish(api, orders, config, progress)
+
+
+def admit_creator(orders: Orders, folder: Path) -> None:
+    """Gives the creator an access entry on this control plane. Entries that somebody has changed stay as they are."""
+    if orders.creator and not access.file_in(folder).exists():
+        access.save(folder, access.of_creator(orders.creator, time.time()))
 
 
 def _navarch(layout: MachineLayout, *words: str, **environment: str) -> bool:

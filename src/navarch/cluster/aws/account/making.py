@@ -58,7 +58,7 @@ def plan(place: Place, settings: Settings, seen: Observed, wheel: bytes = b"") -
         [*_routes(own), *_rules(own), *_balancer(own)],
         [*_listener(own), *_templates(own)],
         [*_control_planes(own), *_node_groups(own)],
-        _targets(own),
+        [*_targets(own), *_no_rebalancing(own)],
     )
     return [list(stage) for stage in stages]
 
@@ -370,6 +370,15 @@ def _node_groups(own: _Cluster) -> Iterator[Step]:
                 VPCZoneIdentifier=",".join(own.subnet_ids.values()),
                 Tags=[tag | {"PropagateAtLaunch": True} for tag in as_list(place.tags(name) | autoscaled)],
             )
+
+
+def _no_rebalancing(own: _Cluster) -> Iterator[Step]:
+    """To even out its zones, a group would terminate nodes that nobody has drained."""
+    groups = {each["AutoScalingGroupName"]: each for each in own.seen.groups}
+    for name in (own.place.named(group.name) for group in own.settings.node_groups):
+        if all(each["ProcessName"] != "AZRebalance" for each in groups.get(name, {}).get("SuspendedProcesses", ())):
+            which = {"AutoScalingGroupName": name, "ScalingProcesses": ["AZRebalance"]}
+            yield call(f"no rebalancing of zones in {name}", "autoscaling", "suspend_processes", **which)
 
 
 def _targets(own: _Cluster) -> Iterator[Step]:

@@ -36,7 +36,8 @@ async def settings_for(api: AwsApi, place: Place, given: Mapping[str, Any], whee
     """Returns the settings of a cluster that was begun, or else those of a new one. `given` are fields that are asked for."""
     kept = await settings_of(api, place)
     if kept is None:
-        return await choices.completed(api, place, Settings(**given, wheel=wheel.key))
+        creator = (await api.call("sts", "get_caller_identity"))["Arn"]
+        return await choices.completed(api, place, Settings(**given, wheel=wheel.key, creator=creator))
     if other := [field.replace("_", " ") for field, value in given.items() if getattr(kept, field) != value]:
         raise ClusterError(
             f"{place.name} was begun with other settings: {', '.join(other)}. Leave the options out to complete it, "
@@ -51,16 +52,20 @@ async def plan_making(api: AwsApi, place: Place, settings: Settings, wheel: Whee
     )
 
 
-async def plan_removal(api: AwsApi, place: Place) -> Plan:
-    return removal.plan(place, await observe(api, place, with_controllers=True))
+async def plan_removal(api: AwsApi, place: Place, *, with_data: bool) -> Plan:
+    return removal.plan(place, await observe(api, place, with_controllers=True), with_data=with_data)
+
+
+async def data_of(api: AwsApi, place: Place) -> list[str]:
+    return removal.kept(await observe(api, place, with_controllers=True))
 
 
 async def make(api: AwsApi, place: Place, settings: Settings, wheel: Wheel, progress: Progress) -> None:
     await steps.carry_out(api, lambda: plan_making(api, place, settings, wheel), progress)
 
 
-async def remove(api: AwsApi, place: Place, progress: Progress) -> None:
-    await steps.carry_out(api, lambda: plan_removal(api, place), progress)
+async def remove(api: AwsApi, place: Place, progress: Progress, *, with_data: bool) -> None:
+    await steps.carry_out(api, lambda: plan_removal(api, place, with_data=with_data), progress)
 
 
 async def secret(api: AwsApi, place: Place, name: str) -> Obj | None:

@@ -2,6 +2,8 @@
 
 Instances go first, so that no controller makes anew what is removed. The settings go last: while they are there, the cluster is
 listed, and what has its tag is known to be its own.
+
+Volumes and snapshots stay unless they are asked for: only the cluster knows their reclaim policies, and it may not answer.
 """
 
 from __future__ import annotations
@@ -12,20 +14,38 @@ from navarch.cloud.aws.tags import as_dict
 from navarch.cluster.aws.account.observed import Observed
 from navarch.cluster.aws.account.settings import SETTINGS_KEY, Place
 from navarch.cluster.aws.account.steps import Plan, Step, call
+from navarch.machinery.types import Obj
 
-CLAIM = "kubernetes.io/created-for/pvc/name"
+CLAIM = "kubernetes.io/created-for/pvc/namespace", "kubernetes.io/created-for/pvc/name"
 
 
-def plan(place: Place, seen: Observed) -> Plan:
+def plan(place: Place, seen: Observed, *, with_data: bool) -> Plan:
     stages = (
         _machines(seen),
         _balancers(seen),
-        _what_they_used(seen),
+        [*_what_they_used(seen), *(_data(seen) if with_data else ())],
         _network(seen),
         _identities(place, seen),
         _bucket(place, seen),
     )
     return [list(stage) for stage in stages]
+
+
+def kept(seen: Observed) -> list[str]:
+    """Names the volumes and snapshots that a removal without data leaves. An instance's own disk goes with it."""
+    there = (each for each in seen.volumes if each["State"] not in ("deleting", "deleted"))
+    volumes = (each for each in there if not any(at.get("DeleteOnTermination") for at in each.get("Attachments", ())))
+    return [*map(_volume, volumes), *map(_snapshot, seen.snapshots)]
+
+
+def _volume(volume: Obj) -> str:
+    tags = as_dict(volume.get("Tags"))
+    claim = "/".join(tags[key] for key in CLAIM if key in tags)
+    return f"volume {volume['VolumeId']} ({volume['Size']} GiB){f' of claim {claim}' if claim else ''}"
+
+
+def _snapshot(snapshot: Obj) -> str:
+    return f"snapshot {snapshot['SnapshotId']} of {snapshot['VolumeId']}"
 
 
 def _machines(seen: Observed) -> Iterator[Step]:
@@ -54,16 +74,18 @@ def _what_they_used(seen: Observed) -> Iterator[Step]:
     for each in seen.target_groups:
         what = f"target group {each['TargetGroupName']}"
         yield call(what, "elbv2", "delete_target_group", TargetGroupArn=each["TargetGroupArn"])
-    for id in (each["SnapshotId"] for each in seen.snapshots):
-        yield call(f"snapshot {id}, with its data", "ec2", "delete_snapshot", SnapshotId=id)
-    for each in (each for each in seen.volumes if each["State"] != "deleted"):
-        id, claim = each["VolumeId"], as_dict(each.get("Tags")).get(CLAIM)
-        what = f"volume {id}{f' of claim {claim}' if claim else ''}, with its data"
-        yield Step(what) if each["State"] == "deleting" else call(what, "ec2", "delete_volume", VolumeId=id)
     for group in seen.security_groups:  # a group that a rule names cannot go
         if rules := group.get("IpPermissions"):
             what = f"rules of security group {group['GroupName']} ({group['GroupId']})"
             yield call(what, "ec2", "revoke_security_group_ingress", GroupId=group["GroupId"], IpPermissions=rules)
+
+
+def _data(seen: Observed) -> Iterator[Step]:
+    for each in seen.snapshots:
+        yield call(f"{_snapshot(each)}, with its data", "ec2", "delete_snapshot", SnapshotId=each["SnapshotId"])
+    for each in (each for each in seen.volumes if each["State"] != "deleted"):
+        id, what = each["VolumeId"], f"{_volume(each)}, with its data"
+        yield Step(what) if each["State"] == "deleting" else call(what, "ec2", "delete_volume", VolumeId=id)
 
 
 def _network(seen: Observed) -> Iterator[Step]:

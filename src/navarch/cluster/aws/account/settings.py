@@ -95,6 +95,8 @@ class Settings:
     zones: tuple[str, ...] = ()
     wheel: str = ""
     """The wheel's key in the bucket: wheels/SHA256/FILE."""
+    creator: str = ""
+    """The ARN of whoever began the cluster, who may log in as its administrator."""
 
     @property
     def digest(self) -> str:

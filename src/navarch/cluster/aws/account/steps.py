@@ -61,7 +61,7 @@ async def carry_out(api: AwsApi, plan: Callable[[], Awaitable[Plan]], progress: 
     Raises ClusterError and AwsError."""
     taken: set[str] = set()
     moved = told = time.monotonic()
-    while stage := next(filter(None, await plan()), None):
+    while stage := await _first_stage(plan):
         due, refusal = [step for step in stage if step.service and step.what not in taken], ""
         for step in due:
             if refusal := await _take(api, step):
@@ -80,12 +80,26 @@ async def carry_out(api: AwsApi, plan: Callable[[], Awaitable[Plan]], progress: 
         await asyncio.sleep(PAUSE_SECONDS)
 
 
+async def _first_stage(plan: Callable[[], Awaitable[Plan]]) -> list[Step]:
+    """AWS may list a thing and then not know it, just after it was made or removed. That is waited out."""
+    try:
+        return next(filter(None, await plan()), [])
+    except AwsError as error:
+        if not _may_pass(error):
+            raise
+        return [Step(str(error))]
+
+
+def _may_pass(error: AwsError) -> bool:
+    return error.status >= 500 or any(word in str(error) for word in PASSING)
+
+
 async def _take(api: AwsApi, step: Step) -> str:
     """Returns a refusal that may pass; empty where the step is done. Raises ClusterError for any other."""
     try:
         await api.call(step.service, step.operation, **step.params or {})
     except AwsError as error:
-        if error.status < 500 and not any(word in str(error) for word in PASSING):
+        if not _may_pass(error):
             raise ClusterError(f"{step.what}: {error}") from None
         return f"{step.what}: {error}"
     return ""

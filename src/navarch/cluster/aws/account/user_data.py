@@ -56,12 +56,18 @@ class Orders:
     api_name: str
     """The name of the load balancer in front of them."""
     kubernetes_version: str
+    creator: str = ""
 
 
 def script(place: Place, settings: Settings, role: str, api_name: str) -> str:
     planes = tuple(address for _, address in settings.planes)
     orders = Orders(
-        place=place, role=role, planes=planes, api_name=api_name, kubernetes_version=settings.kubernetes_version
+        place=place,
+        role=role,
+        planes=planes,
+        api_name=api_name,
+        kubernetes_version=settings.kubernetes_version,
+        creator=settings.creator,
     )
     variables = {
         "region": place.region,
