@@ -95,7 +95,7 @@ async def inventory(api: AwsApi) -> dict[str, list[str]]:
 
 
 async def an_image(api: AwsApi) -> str:
-    from moto.ec2 import ec2_backends
+    from moto.ec2.models import ec2_backends
 
     id = (await api.call("ec2", "register_image", Name="ubuntu"))["ImageId"]
     ec2_backends[PLACE.account][PLACE.region].amis[id].architecture = "x86_64"  # moto's call drops it

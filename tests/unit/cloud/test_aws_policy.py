@@ -20,7 +20,7 @@ ASKED_IN_OUR_NAME = {"ec2:DescribeAccountAttributes", "ec2:DescribeInternetGatew
 def test_the_policy_allows_every_operation_that_the_source_names() -> None:
     files = (each for each in Path(policy.__file__).parent.rglob("*.py") if each.name != OF_THE_KUBELET)
     nodes = [node for each in files for node in ast.walk(ast.parse(each.read_text()))]
-    words = {node.value for node in nodes if isinstance(node, ast.Constant)}
+    words = {str(node.value) for node in nodes if isinstance(node, ast.Constant)}
     firsts = [node.args[0] for node in nodes if isinstance(node, ast.Call) and len(node.args) > 1]
     session: Any = botocore.session.get_session()
     services = {each.value for each in firsts if isinstance(each, ast.Constant)} & {*session.get_available_services()}
