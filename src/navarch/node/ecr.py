@@ -27,5 +27,6 @@ def credential_provider(aws: AwsSpec, layout: MachineLayout) -> Provider:
 
 def lead_to_box(aws: AwsSpec, layout: MachineLayout) -> None:
     """Tells containerd where the box's registry is. It reads that anew for each pull."""
+    text = f'server = "{aws.endpoint}"\n[host]\n'  # containerd 1.6 passes over a file without that table
     for name in names_in_box(aws):
-        write_if_changed(layout.registries / name / "hosts.toml", f'server = "{aws.endpoint}"\n'.encode(), 0o644)
+        write_if_changed(layout.registries / name / "hosts.toml", text.encode(), 0o644)
