@@ -38,9 +38,9 @@ TYPED: dict[str, Sequence[tuple[str, str]]] = {
 """How a command begins -> what is typed, each once something is seen."""
 
 
-def commands(readme: str) -> list[str]:
+def commands(readme: str, heading: str = HEADING) -> list[str]:
     """The lines of the section's code block, without their comments."""
-    section = readme.partition(HEADING)[2].partition("\n## ")[0]
+    section = readme.partition(heading)[2].partition("\n## ")[0]
     block = re.search(r"(?:^(?: {4}.*)?\n)+", section.strip("\n") + "\n", re.MULTILINE)
     lines = block[0].splitlines() if block else []
     return [bare for line in lines if (bare := re.sub(r"\s+#\s.*", "", line).strip())]
