@@ -1,4 +1,4 @@
-"""Keeps moto from what it must not do in the box: to wait, to work on other threads, and to send requests."""
+"""Keeps moto from what it must not do in the box: to wait, to work on other threads, to send requests, and to make things without end."""
 
 from __future__ import annotations
 
@@ -16,6 +16,32 @@ LOOK_SECONDS = 0.5
 MAX_OBJECT_BYTES = 1 << 30
 """moto joins the parts of an object in memory."""
 LEFT_OUT = {("dynamodb", "ExportTableToPointInTime"), ("dynamodb", "ImportTable"), ("ecr", "StartImageScan")}
+MAX_INSTANCES = 500
+"""Of a region. Each write to EC2 keeps them all."""
+COUNTS: dict[str, dict[str, str]] = {
+    "ec2": {
+        **dict.fromkeys(("TargetCapacity", "TotalTargetCapacity"), "InstanceLimitExceeded"),
+        **dict.fromkeys(("OnDemandTargetCapacity", "SpotTargetCapacity"), "InstanceLimitExceeded"),
+        **dict.fromkeys(("SecondaryPrivateIpAddressCount", "Ipv6AddressCount"), "PrivateIpAddressLimitExceeded"),
+        "Quantity": "HostLimitExceeded",
+    },
+    "autoscaling": dict.fromkeys(("MinSize", "DesiredCapacity"), "LimitExceeded"),
+}
+"""Parameters that moto counts up to, or notes, before it meets the quota; and the error for too many."""
+
+
+def judge_counts(value: object, codes: Mapping[str, str], name: str = "") -> None:
+    """Raises AwsError where a parameter, at any depth, asks for more than a region can have."""
+    if isinstance(value, dict):
+        for key, each in value.items():
+            judge_counts(each, codes, key)
+    elif isinstance(value, list):
+        for each in value:
+            judge_counts(each, codes, name)
+    elif name in codes and isinstance(value, int) and value > MAX_INSTANCES:
+        raise AwsError(codes[name], f"In the box, {name} may be at most {MAX_INSTANCES}.")
+    elif name == "WeightedCapacity" and isinstance(value, float) and not value >= 1 / MAX_INSTANCES:
+        raise AwsError("InvalidParameterValue", f"In the box, {name} must be at least {1 / MAX_INSTANCES}.")
 
 
 class Limits(Part):
@@ -26,6 +52,8 @@ class Limits(Part):
         what = call.service, call.operation
         if what in LEFT_OUT:
             raise AwsError("NotImplemented", f"The box does not have {call.operation} of {call.service}.", 501)
+        if call.service in COUNTS:
+            judge_counts(call.params, COUNTS[call.service])
         if what == ("sns", "Subscribe") and call.params.get("Protocol") != "sqs":
             raise AwsError("NotImplemented", "In the box, topics deliver to queues only: Protocol must be sqs.", 501)
         if what == ("s3", "CompleteMultipartUpload") and await self._uploaded(call) > MAX_OBJECT_BYTES:

@@ -174,6 +174,28 @@ async def test_bad_input_is_the_clients_mistake(box: RunningBox) -> None:
         assert (await send(box, "POST", "/", service, body, **headers))[0] == 400, body
 
 
+async def test_instances_have_a_quota_however_they_are_started(
+    box: RunningBox, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("navarch.awslocal.limits.MAX_INSTANCES", 3)
+    call, image = box.admin.call, {"ImageId": "ami-12c6146b"}
+    first = (await call("ec2", "run_instances", MinCount=2, MaxCount=2, **image))["Instances"][0]["InstanceId"]
+    await call("ec2", "create_launch_template", LaunchTemplateName="nodes", LaunchTemplateData=image)
+    group = {"AutoScalingGroupName": "g", "MaxSize": 9, "AvailabilityZones": ["us-east-1a"]}
+    group |= {"LaunchTemplate": {"LaunchTemplateName": "nodes"}}
+    fleet = {"LaunchTemplateConfigs": [], "TargetCapacitySpecification": {"TotalTargetCapacity": 4}}
+    for service, operation, params, code in (
+        ("ec2", "run_instances", {"MinCount": 2, "MaxCount": 2, **image}, "InstanceLimitExceeded"),
+        ("ec2", "create_fleet", fleet, "InstanceLimitExceeded"),
+        ("autoscaling", "create_auto_scaling_group", {"MinSize": 4, **group}, "LimitExceeded"),
+        ("autoscaling", "create_auto_scaling_group", {"MinSize": 2, **group}, "InstanceLimitExceeded"),
+    ):
+        with pytest.raises(ClientError, match=rf"\({code}\)"):
+            await asyncio.to_thread(getattr(box.client(service), operation), **params)
+    await call("ec2", "terminate_instances", InstanceIds=[first])
+    await call("autoscaling", "create_auto_scaling_group", MinSize=2, **group)
+
+
 async def test_objects_come_back_as_they_were_put(box: RunningBox) -> None:
     s3, content, where = box.client("s3"), bytes(range(256)) * 1024, {"Bucket": "things", "Key": "a dir/ü+%2F"}
     await asyncio.to_thread(s3.create_bucket, Bucket="things")

@@ -17,7 +17,7 @@ from botocore.exceptions import BotoCoreError, ClientError
 from moto.core.base_backend import BackendDict
 from moto.core.botocore_stubber import MockRawResponse
 
-from navarch.awslocal.core import account, wire
+from navarch.awslocal.core import account, quota, wire
 from navarch.awslocal.core.keeping import Keeper
 from navarch.cloud.aws.api import AwsError
 from navarch.cluster.aws.box import AccessKey
@@ -59,8 +59,10 @@ class Engine:
         BackendDict.reset()
         self._keeper.load()
         self.run(partial(account.prepare, region, keys), ["iam"])
+        quota.impose()
 
     def close(self) -> None:
+        quota.lift()
         BackendDict.reset()
         del os.environ[FEW_IMAGES]
 
