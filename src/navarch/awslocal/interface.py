@@ -34,6 +34,8 @@ class Call:
     request: Request
     caller: str = ""
     """The ARN of who has signed it, once it is admitted."""
+    signer: object = None
+    """The gate's note of who that is, so that a signature is checked once."""
 
 
 Operation: TypeAlias = Callable[[Call], Awaitable[Obj]]
@@ -84,6 +86,9 @@ class Part:
     def operations(self) -> Mapping[tuple[str, str], Operation]:
         """Returns the operations that it answers in moto's place, by service and name."""
         return {}
+
+    async def screen(self, call: Call) -> None:
+        """Is asked before the request is read, which can cost much: `operation` and `params` are empty. Raises AwsError."""
 
     async def admit(self, call: Call) -> None:
         """Is asked before any call is answered. Raises AwsError to refuse it."""

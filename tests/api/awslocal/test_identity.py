@@ -65,7 +65,7 @@ async def code_of(call: Awaitable[Any]) -> str:
     return ""
 
 
-async def fetch(url: str) -> tuple[int, bytes]:
+async def fetch(url: str | urllib.request.Request) -> tuple[int, bytes]:
     def get() -> tuple[int, bytes]:
         try:
             with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(url, timeout=60) as answer:
@@ -298,3 +298,41 @@ async def test_users_of_iam_log_in_by_aws_auth_and_by_access_entries(scene: Scen
     await scene.server.system.delete(CONFIG_MAPS, "aws-auth", "kube-system")
     assert await scene.status(token, "namespaces/team-a/pods") == 401
     assert scene.box.calls["sts:GetCallerIdentity"] == asked
+
+
+async def test_a_call_is_not_read_before_its_signature(scene: Scene) -> None:
+    """Each would be refused as unreadable if it were read."""
+    scope = "X-Amz-Credential=nobody/20260101/us-east-1/{}/aws4_request"
+    for path, body, headers in (
+        ("/things?delete", b"<Delete", {}),
+        ("/?" + scope.format("iam"), b"Action=Dance", {}),
+        ("/?" + scope.format("sts"), b"no gzip", {"Content-Encoding": "gzip"}),
+        ("/?" + scope.format("sts"), b"Action=Dance&" * 4000, {}),
+    ):
+        assert (await fetch(urllib.request.Request(scene.box.endpoint + path, body, headers)))[0] == 403, path
+
+
+async def test_a_presigned_url_does_only_what_was_signed(scene: Scene) -> None:
+    await scene.admin.call("s3", "create_bucket", Bucket="signed")
+    await scene.admin.call("s3", "put_object", Bucket="signed", Key="secret", Body=b"secret", Metadata={"a_b": "c"})
+    assert (await scene.admin.call("s3", "head_object", Bucket="signed", Key="secret"))["Metadata"] == {"a_b": "c"}
+    where = {"Bucket": "signed", "Key": "mine"}
+    for version in ("s3", "s3v4"):
+        url = scene.admin.client("s3", config=Config(signature_version=version)).generate_presigned_url(
+            "put_object", where | {"ContentType": "text/plain"}
+        )
+        headers = {"Content-Type": "text/plain", "x_amz_copy_source": "signed/secret"}
+        assert (await fetch(urllib.request.Request(url, b"mine", headers, method="PUT")))[0] == 200
+        assert (await scene.admin.call("s3", "get_object", **where))["Body"].read() == b"mine"
+
+
+async def test_ssm_is_no_way_around_the_rights_to_a_secret(scene: Scene) -> None:
+    arn = (await scene.admin.call("secretsmanager", "create_secret", Name="open", SecretString="v"))["ARN"]
+    await scene.admin.call("secretsmanager", "create_secret", Name="shut", SecretString="v")
+    reader = await scene.user(
+        "reader", {"Action": "ssm:*", "Resource": "*"}, {"Action": "secretsmanager:GetSecretValue", "Resource": arn}
+    )
+    for secret, code in (("open", ""), ("shut", "AccessDeniedException")):
+        name = f"/aws/reference/secretsmanager/{secret}"
+        assert await code_of(reader.call("ssm", "get_parameter", Name=name, WithDecryption=True)) == code
+        assert await code_of(reader.call("ssm", "get_parameters", Names=[name], WithDecryption=True)) == code

@@ -137,6 +137,8 @@ class LocalBox:
 
     def api_in(self, region: str) -> AwsApi:
         if region not in self._apis:
+            if self._engine:  # a registry's password names any region that its owner likes
+                self._engine.judge_region(region)
             self._apis[region] = _DirectApi(self, AwsSpec(region=region, cluster="", endpoint=self.endpoint))
         return self._apis[region]
 
@@ -206,8 +208,11 @@ class LocalBox:
         from navarch.awslocal.core import wire
 
         self.engine.judge_region(region)
+        call = Call(service, "", region, {}, request)
+        for part in self._parts:
+            await part.screen(call)
         parsed = await self._on_thread(partial(wire.parse, service, request, self.endpoint))
-        call = Call(service, parsed.name, region, parsed.params, request)
+        call.operation, call.params = parsed.name, parsed.params
         for part in self._parts:
             await part.admit(call)
         self.calls[f"{service}:{parsed.name}"] += 1

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from typing import NamedTuple
-from urllib.parse import parse_qs
+from urllib.parse import unquote_plus
 
 from navarch.cloud.aws.api import AwsError
 from navarch.http.messages import Request
@@ -89,5 +89,6 @@ def _field(request: Request, name: str) -> str:
     """Returns a parameter of the query, or of a form."""
     is_form = request.method == "POST" and request.headers.get("content-type", "").startswith(FORM)
     if is_form and 0 < len(request.body) <= MAX_FORM_BYTES:
-        return parse_qs(request.body.decode("latin-1")).get(name, [""])[0]
+        value = (b"&" + request.body).partition(f"&{name}=".encode())[2]  # to parse all of it would hold up the box
+        return unquote_plus(value[:100].partition(b"&")[0].decode("latin-1"))
     return request.param(name)

@@ -120,10 +120,14 @@ def parse(service: str, request: Request, endpoint: str) -> Parsed:
 def _plain(service: str, request: Request, endpoint: str) -> Any:
     """Returns the request with its parameters in one place only: moto would also take them from headers and the query."""
     method, body, url = request.method, request.body, f"{endpoint}{request.path}?{request.raw_query}"
+    # moto takes `_` for `-`: it would obey `x_amz_copy_source`, which no signature has to cover.
+    given = {
+        name: value for name, value in request.headers.items() if "_" not in name or name.startswith("x-amz-meta-")
+    }
     if service == "s3":
-        headers = {name: value for name, value in request.headers.items() if name not in _NOT_FOR_S3}
+        headers = {name: value for name, value in given.items() if name not in _NOT_FOR_S3}
         return _WithPayload.from_primitives(method, url, headers, body)
-    headers = {name: value for name, value in request.headers.items() if name.startswith(_FOR_OTHERS)}
+    headers = {name: value for name, value in given.items() if name.startswith(_FOR_OTHERS)}
     if request.headers.get("content-encoding", "").lower() == "gzip":
         body = zlib.decompressobj(31).decompress(body, MAX_CALL_BYTES + 1)
     if len(body) > MAX_CALL_BYTES:

@@ -46,6 +46,7 @@ IN_TRANSACTION = {
     "ConditionCheck": "ConditionCheckItem",
 }
 PARTIQL = ("ExecuteStatement", "BatchExecuteStatement", "ExecuteTransaction")
+SECRET_REFERENCE = "/aws/reference/secretsmanager/"
 PASSED_ROLES = {
     "CreateCluster": ("roleArn", "eks.amazonaws.com"),
     "CreateNodegroup": ("nodeRole", "eks.amazonaws.com"),
@@ -155,6 +156,15 @@ def _secrets(asked: Asked) -> Iterator[Need]:
         yield asked.on(secret(asked.params["Name" if asked.operation == "CreateSecret" else "SecretId"]))
 
 
+def _ssm(asked: Asked) -> Iterator[Need]:
+    """Some names of parameters stand for secrets."""
+    yield asked.on(None)
+    for name in (asked.params.get("Name"), *(asked.params.get("Names") or ())):
+        if isinstance(name, str) and SECRET_REFERENCE in name:
+            secret = name.partition(SECRET_REFERENCE)[2]  # with a colon, moto reads it in more than one way
+            yield Need("secretsmanager:GetSecretValue", None if ":" in secret else asked.arn_of("secret", secret))
+
+
 def _ecr(asked: Asked) -> Iterator[Need]:
     if asked.operation == "GetAuthorizationToken":
         yield asked.on("*")
@@ -203,6 +213,7 @@ RULES: dict[str, Callable[[Asked], Iterator[Need]]] = {
     "s3": _s3,
     "sqs": _sqs,
     "secretsmanager": _secrets,
+    "ssm": _ssm,
     "ecr": _ecr,
     "eks": _eks,
     "iam": _iam,

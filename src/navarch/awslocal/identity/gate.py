@@ -17,6 +17,8 @@ from navarch.http.messages import Request
 
 LARGE_BODY = 1 << 20
 """Bytes from which a body is hashed on a thread."""
+UNSIGNED_BYTES = 32 << 10
+"""What is read of a call to STS before its signature is asked for: enough for a web identity token and a policy."""
 TICKET = "ticket/"
 """What a ticket has in place of a key's ID. Nobody is told its secret, so it signs no call."""
 
@@ -25,6 +27,12 @@ class Gate(Part):
     @cached_property
     def seal(self) -> Seal:
         return Seal.of_box(self.box.folder)
+
+    async def screen(self, call: Call) -> None:
+        request = call.request
+        is_small = len(request.body) + len(request.raw_query) <= UNSIGNED_BYTES
+        if call.service != "sts" or not is_small or "content-encoding" in request.headers:
+            await self.signer(call)
 
     async def admit(self, call: Call) -> None:
         if (call.service, call.operation) == ("sts", "AssumeRoleWithWebIdentity"):
@@ -38,7 +46,11 @@ class Gate(Part):
 
     async def signer(self, call: Call) -> Principal:
         """Returns who has signed a call. Raises AwsError."""
-        service, request = call.service, call.request
+        if not isinstance(call.signer, Principal):
+            call.signer = await self._verify(call.service, call.request)
+        return call.signer
+
+    async def _verify(self, service: str, request: Request) -> Principal:
         claimed = signature.read(request, service, self.box.world.now())
         if claimed.session_token:
             caller = await self._of_session(service, claimed.key_id, claimed.session_token)
