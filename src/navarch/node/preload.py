@@ -186,7 +186,8 @@ def registry_reachable(layout: MachineLayout) -> bool:
 def _other_ways(layout: MachineLayout) -> bool:
     """Whether the runtime was told of mirrors or proxies: the registry itself need not be in sight then."""
     proxies = ("HTTPS_PROXY", "https_proxy", "HTTP_PROXY", "http_proxy")
-    return any(name in os.environ for name in proxies) or any(layout.registries.glob("*"))
+    mirrored = any((layout.registries / name).exists() for name in ("docker.io", "_default"))
+    return mirrored or any(name in os.environ for name in proxies)
 
 
 def _found(host: str, port: int, seconds: float) -> bool:

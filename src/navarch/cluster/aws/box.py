@@ -49,11 +49,6 @@ def folder(layout: MachineLayout) -> Path:
     return layout.state / "box"
 
 
-def credentials_file(state: Path) -> Path:
-    """Where a cluster's own key is kept, if it has one."""
-    return state / "aws" / "credentials"
-
-
 def issuer_of(endpoint: str, name: str) -> str:
     """Returns `spec.aws.issuer` for a cluster of the box. As on EKS, the URL's fifth field tells clusters apart."""
     return f"{endpoint}/id/{name}"
@@ -61,7 +56,7 @@ def issuer_of(endpoint: str, name: str) -> str:
 
 def key_files(layout: MachineLayout) -> dict[str, Path]:
     """Returns the files with the keys of the first users, by their names."""
-    return {ADMINISTRATOR: folder(layout) / "credentials", CONTROL_PLANE: credentials_file(layout.state)}
+    return {ADMINISTRATOR: folder(layout) / "credentials", CONTROL_PLANE: layout.aws_credentials}
 
 
 def ensure_keys(config: ClusterConfig) -> None:

@@ -10,7 +10,6 @@ from navarch.client.interface import Client
 from navarch.cloud.aws import provider
 from navarch.cloud.aws.api import AwsApi
 from navarch.cloud.aws.controllers import Context
-from navarch.cluster.aws.box import credentials_file
 from navarch.cluster.aws.joined import ALL_CONTROLLERS
 from navarch.cluster.config import ClusterConfig
 from navarch.controllers.registry import Running
@@ -31,7 +30,7 @@ async def run(
 
     Nothing here waits for AWS: what it refuses is told by the controller that asked, which tries again."""
     assert config.spec.aws
-    api = AwsApi(config.spec.aws, credentials_file(config.layout.state), world=world)
+    api = AwsApi(config.spec.aws, config.layout.aws_credentials, world=world)
     try:
         metrics.include(api.metrics)
         loops = provider.loops(
