@@ -7,6 +7,8 @@ from collections.abc import Iterator, Sequence
 from functools import cache, cached_property
 from typing import NamedTuple
 
+from navarch.api.well_known import ALB_CONTROLLER
+from navarch.client import ingress_classes as classes
 from navarch.client.interface import Resource
 from navarch.client.resources import CONFIG_MAPS, GATEWAYS, INGRESS_CLASSES, INGRESSES, SECRETS
 from navarch.ingress.deployer import RESERVED_PORTS
@@ -21,6 +23,7 @@ from navarch.ingress.ingresses.reading import paths_of
 from navarch.ingress.ingresses.translate import translate as translate_ingresses
 from navarch.ingress.matching import covers
 from navarch.ingress.model import ANY_HOST, CLASS, CONTROLLER, Listener, Source
+from navarch.machinery.trees import get
 from navarch.machinery.types import Key, Obj, key_of
 from navarch.why.engine import Facts, Finding
 
@@ -33,6 +36,14 @@ class Entrance(NamedTuple):
 
     def __str__(self) -> str:
         return f"{self.owner['kind']} {key_of(self.owner)}"
+
+
+class OnAlb(NamedTuple):
+    """An Ingress or Gateway that an Application Load Balancer serves, which is outside the cluster."""
+
+    source: Source
+    hosts: Sequence[str]
+    addresses: Sequence[str]
 
 
 class _Lister:
@@ -93,6 +104,8 @@ def gateways(caches: FactCaches, host: str, port: int) -> Iterator[Entrance | Fi
         gateway_class, translation = class_of(Reader(caches), gateway), translate(gateway, caches, RESERVED_PORTS)
         if is_ours(gateway_class):
             yield Entrance(gateway, translation.listeners)
+        elif is_ours(gateway_class, ALB_CONTROLLER):
+            continue
         for section in translation.sections:
             if section.port != port or not covers(section.hostname, host):
                 continue
@@ -113,12 +126,29 @@ def ingress_classes(caches: FactCaches, host: str) -> Iterator[Entrance | Findin
             problems |= translation.problems()
             yield Entrance(found | {"kind": "IngressClass"}, translation.listeners)
     for ingress in caches[INGRESSES].list():
-        if any(covers(name or ANY_HOST, host) for name, _ in paths_of(ingress)):
+        if any(covers(name or ANY_HOST, host) for name, _ in paths_of(ingress)) and not _is_on_alb(ingress, caches):
             key = key_of(ingress)
             source = Source("Ingress", *key)
             if key not in problems:
                 yield _left_out(source, "it has no class of Navarch's", _how_to_get_a_class(caches))
             yield from (_left_out(source, each.message) for each in problems.get(key, ()))
+
+
+def _is_on_alb(ingress: Obj, caches: FactCaches) -> bool:
+    name = classes.class_name(ingress) or classes.default_class(caches[INGRESS_CLASSES].list())
+    return get(caches[INGRESS_CLASSES].get("", name) or {}, "spec", "controller") == ALB_CONTROLLER
+
+
+def on_albs(caches: FactCaches) -> Iterator[OnAlb]:
+    for ingress in caches[INGRESSES].list():
+        if _is_on_alb(ingress, caches):
+            names = [each.get("hostname", "") for each in entries(ingress, "status", "loadBalancer", "ingress")]
+            yield OnAlb(Source("Ingress", *key_of(ingress)), [host for host, _ in paths_of(ingress)], names)
+    for gateway in caches[GATEWAYS].list():
+        if is_ours(class_of(Reader(caches), gateway), ALB_CONTROLLER):
+            hosts = [each.get("hostname") or ANY_HOST for each in entries(gateway, "spec", "listeners")]
+            names = [each.get("value", "") for each in entries(gateway, "status", "addresses")]
+            yield OnAlb(Source("Gateway", *key_of(gateway)), hosts, names)
 
 
 def _how_to_get_a_class(caches: FactCaches) -> str:

@@ -10,13 +10,13 @@ from urllib.parse import parse_qsl, urlsplit
 from navarch.api.objects import is_deleting, is_ready, pod_ips
 from navarch.client.resources import PODS, SERVICES
 from navarch.ingress.envoy.endpoints import usable_endpoints
-from navarch.ingress.matching import Request, find_rule, find_server, most_specific, specificity
+from navarch.ingress.matching import Request, covers, find_rule, find_server, most_specific, specificity
 from navarch.ingress.model import Backend, Forward, Redirect, Respond, Rule, Server, Source, Stream, Upstream
 from navarch.machinery.trees import get
 from navarch.machinery.types import Obj, key_of
 from navarch.why import connection, engine, entrances
 from navarch.why.engine import Facts, Fetch, Finding
-from navarch.why.entrances import Entrance, describe, named
+from navarch.why.entrances import Entrance, OnAlb, describe, named
 from navarch.why.trace import DEFAULT_PORTS, Target, Trace
 
 MAX_DETAILS = 5
@@ -71,6 +71,8 @@ class Visit:
 
     def __init__(self, facts: Facts, question: Question) -> None:
         self.facts, self.question, self.caches = facts, question, entrances.FactCaches(facts)
+        self.is_followed = True
+        """Whether there is more to check after the listener."""
 
     @cached_property
     def _found(self) -> list[Entrance | Finding]:
@@ -92,6 +94,13 @@ class Visit:
         dialled = [each for each in every if self.question.server_name in _addresses(self.service_of(each))]
         ways = [way for each in dialled or every for way in _ways(each, self.question)]
         return sorted(ways, key=lambda way: (bool(way.host), specificity(way.host or ""), bool(way.rule)), reverse=True)
+
+    @property
+    def albs(self) -> list[OnAlb]:
+        """Those that have the URL's address, or else those for its host."""
+        every = list(entrances.on_albs(self.caches))
+        dialled = [each for each in every if self.question.server_name in each.addresses]
+        return dialled or [each for each in every if any(covers(h, self.question.request.host) for h in each.hosts)]
 
     def service_of(self, entrance: Entrance) -> Obj | None:
         uid = entrance.owner["metadata"]["uid"]
@@ -128,7 +137,9 @@ class Visit:
 def explain(question: Question, fetch: Fetch) -> list[Finding]:
     """Returns what is found on a request's way to the pods, up to the first thing that stops it."""
     visit = Visit(Facts(), question)
-    return list(engine.until_failure(engine.run(CHECKS, visit, visit.facts, fetch)))
+    findings = engine.until_failure(engine.run(CHECKS, visit, visit.facts, fetch))
+    first = next(findings)
+    return [first, *findings] if visit.is_followed else [first]
 
 
 def _addresses(service: Obj | None) -> list[str]:
@@ -144,12 +155,20 @@ def _failed(visit: Visit, reason: str, remedy: str) -> Finding:
 
 def _listener(visit: Visit) -> Iterator[Finding]:
     scheme, port, server_name, _ = visit.question
+    albs = visit.albs[:MAX_DETAILS]
+    if albs and (server_name in albs[0].addresses or not visit.ways or not visit.ways[0].host):
+        details = [f"{named(each.source)}: {describe(each.source)}" for each in albs]
+        details += [each.reason for each in visit.problems]
+        visit.is_followed = False
+        yield Finding("unknown", "an Application Load Balancer may take it, whose rules are not followed", "", details)
+        return
     if not visit.ways:
         remedy = "give a Gateway such a listener, or an Ingress this host (for https in spec.tls too)"
         yield _failed(visit, f"nothing takes {scheme} for {server_name} on port {port}", remedy)
         return
     way, *others = visit.ways[:MAX_DETAILS]
     details = [f"{each.entrance} has a rule for it too, at its own address" for each in others if each.rule]
+    details += [f"{named(each.source)} may take it too, at its Application Load Balancer" for each in albs]
     if tls := way.server.tls:
         details += [f"with the certificate of Secret {each.secret}" for each in tls.certificates]
         if tls.client_authorities and not tls.client_optional:

@@ -10,6 +10,7 @@ from click.testing import CliRunner
 from tests.support.objects import pod
 
 from navarch.api.gateway.bundle import definitions
+from navarch.api.well_known import ALB_CONTROLLER
 from navarch.cli.why import command
 from navarch.ingress.model import CONTROLLER
 from navarch.machinery.types import Obj
@@ -49,6 +50,10 @@ OBJECTS = [
     made("IngressClass", "navarch", "networking.k8s.io/v1", controller=CONTROLLER),
     ingress("old", "navarch"),
     ingress("foreign", "nginx"),
+    made("IngressClass", "alb", "networking.k8s.io/v1", controller=ALB_CONTROLLER),
+    ingress("cloud", "alb"),
+    made("GatewayClass", "alb", controllerName=ALB_CONTROLLER),
+    gateway("cloud", 80, "alb", hostname="*.cloud.local"),
     made("GatewayClass", "navarch", controllerName=CONTROLLER),
     gateway("door", 80),
     gateway("classless", 81, "nginx"),
@@ -118,6 +123,8 @@ def shop() -> Iterator[Cluster]:
         ("old.local", 1, "no proxy runs for IngressClass navarch"),
         ("https://old.local", 1, '"lost" not found'),
         ("foreign.local", 1, "set spec.ingressClassName to navarch"),
+        ("cloud.local", 0, "Ingress default/cloud: see kubectl describe"),
+        ("a.cloud.local", 0, "Gateway default/cloud: see kubectl describe"),
         ("ftp://web.local", 2, "write the URL as"),
     ],
 )
