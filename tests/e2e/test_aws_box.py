@@ -140,6 +140,19 @@ def test_an_ingress_of_the_class_alb_leads_to_pods_and_to_node_ports(boxed: Clus
     assert given["hostname"] not in str(aws(boxed, "elbv2", "describe-load-balancers"))
 
 
+def test_both_names_of_the_registry_lead_all_nodes_to_the_box(boxed: Cluster) -> None:
+    """Only the box can say that a tag is missing, and it tells only those who have logged in."""
+    here = aws(boxed, "ecr", "create-repository", "--repository-name", "empty")["repository"]["repositoryUri"]
+    names = here, "123456789012.dkr.ecr.eu-west-1.amazonaws.com/empty"
+    for node, image in zip(reversed(boxed.config.nodes), names, strict=True):
+        metadata = {"name": f"pull-{node.layout.number}"}
+        spec = {"nodeName": node.name, "containers": [{"name": "app", "image": f"{image}:v1"}]}
+        boxed.apply({"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": spec})
+    for image in names:
+        wait_for(image, lambda image=image: f"{image}:v1: not found" in boxed.kubectl("get", "events").stdout)
+    boxed.kubectl("delete", "pod/pull-1", "pod/pull-2", "--wait=false")
+
+
 def test_what_the_box_has_answered_outlasts_a_kill_and_down(boxed: Cluster) -> None:
     aws(boxed, "secretsmanager", "create-secret", "--name", "kept", "--secret-string", "for good")
     killed = boxed.process("box")
