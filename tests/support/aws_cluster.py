@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import AsyncGenerator
+from collections.abc import AsyncGenerator, Sequence
 from contextlib import asynccontextmanager
 from typing import Any, ClassVar
 
@@ -71,11 +71,11 @@ def annotated(service: Obj, **annotations: str | None) -> Obj:
 
 
 @asynccontextmanager
-async def aws_cloud(server: ApiServer, api: AwsApi) -> AsyncGenerator[None]:
-    """Runs the controllers of nodes, routes and Services."""
+async def aws_cloud(server: ApiServer, api: AwsApi, more: Sequence[provider.Entry] = ()) -> AsyncGenerator[None]:
+    """Runs the controllers of nodes, routes, Services and volumes, and `more`."""
     informers = InformerFactory(server.system, server.world)
     context = Context(api, informers, server.world)
-    loops = provider.loops(context, ["10.244.0.0/16"], ControlPlane(server).client_for, more=())
+    loops = provider.loops(context, ["10.244.0.0/16"], ControlPlane(server).client_for, more)
     informers.start()
     try:
         await asyncio.gather(*(loop.start() for loop in loops))
