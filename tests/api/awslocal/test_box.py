@@ -194,6 +194,19 @@ async def test_instances_have_a_quota_however_they_are_started(
             await asyncio.to_thread(getattr(box.client(service), operation), **params)
     await call("ec2", "terminate_instances", InstanceIds=[first])
     await call("autoscaling", "create_auto_scaling_group", MinSize=2, **group)
+    scaling = box.client("autoscaling")
+    for resize, more in ((scaling.set_desired_capacity, {}), (scaling.update_auto_scaling_group, {"MinSize": 3})):
+        with pytest.raises(ClientError, match="InstanceLimitExceeded"):
+            await asyncio.to_thread(resize, AutoScalingGroupName="g", DesiredCapacity=3, **more)
+    (kept,) = (await call("autoscaling", "describe_auto_scaling_groups"))["AutoScalingGroups"]
+    assert (kept["MinSize"], kept["DesiredCapacity"], len(kept["Instances"])) == (2, 2, 2)
+
+
+async def test_a_key_that_no_listing_could_show_is_refused(box: RunningBox) -> None:
+    await box.admin.call("s3", "create_bucket", Bucket="things")
+    for key, status in (("a%00b", 400), ("a%01b", 400), ("a%09b", 200)):
+        assert (await send(box, "PUT", f"/things/{key}", "s3"))[0] == status
+    assert (await send(box, "GET", "/things?versions", "s3"))[0] == 200
 
 
 async def test_objects_come_back_as_they_were_put(box: RunningBox) -> None:

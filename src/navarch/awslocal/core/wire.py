@@ -8,12 +8,15 @@ Everything here runs on moto's thread.
 from __future__ import annotations
 
 import importlib
+import re
 import uuid
 import zlib
 from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any, NamedTuple
+from xml.parsers.expat import ExpatError
 
+import xmltodict
 from botocore.awsrequest import HeadersDict, create_request_object, prepare_request_dict
 from botocore.parsers import create_parser
 from botocore.serialize import create_serializer
@@ -57,6 +60,13 @@ S3_SUBRESOURCES = {
     ("POST", True): {"restore", "uploads"},
 }
 """What moto knows, by method and by whether there is a key. It takes any other for none: DELETE ?metrics would delete the bucket."""
+_NOT_IN_XML = re.compile(r"[\x00-\x08\x0b\x0c\x0e-\x1f\ufffe\uffff]")
+_IAM_FORMS = {
+    **dict.fromkeys(("UserName", "RoleName", "GroupName", "PolicyName"), r"[\w+=,.@-]+"),
+    **dict.fromkeys(("NewUserName", "NewGroupName"), r"[\w+=,.@-]+"),
+    **dict.fromkeys(("Path", "NewPath"), r"/|/[!-~]+/"),
+}
+"""moto takes any. But an ARN is path and name, and its last part must be the name: `app/admin` would pass for `admin`."""
 _SIGNATURE_2 = ("AWSAccessKeyId", "Expires", "Signature", "content-type", "content-md5")
 _NOT_FOR_S3 = ("host", "content-length", "transfer-encoding", "expect")
 _FOR_OTHERS = ("x-amz", "accept", "authorization", "content-type", "smithy-protocol")
@@ -114,6 +124,8 @@ def parse(service: str, request: Request, endpoint: str) -> Parsed:
         _judge_query(parsed)
     if service == "s3":
         _judge_s3(parsed)
+    if service == "iam":
+        _judge_iam(parsed)
     return parsed
 
 
@@ -163,6 +175,29 @@ def _judge_s3(parsed: Parsed) -> None:
         raise not_implemented(parsed)
     if parsed.params.get("Bucket", "") != parsed.request.raw_path.split("/")[1]:
         raise AwsError("InvalidBucketName", "The specified bucket is not valid.")
+    if _NOT_IN_XML.search(parsed.params.get("Key") or ""):  # moto could list the bucket no more
+        raise AwsError("InvalidArgument", "In the box, a key must have only characters that XML 1.0 has.")
+    if parsed.name == "DeleteObjects" and not _deletes_as_parsed(parsed):
+        raise AwsError(
+            "MalformedXML", "The XML you provided was not well-formed or did not validate against our schema."
+        )
+
+
+def _deletes_as_parsed(parsed: Parsed) -> bool:
+    """moto reads this body again with another parser, to which namespaces and entities mean something else."""
+    try:
+        again = xmltodict.parse(parsed.request.data, "utf-8", strip_whitespace=False, force_list=("Object",))
+        readings = again["Delete"]["Object"], parsed.params["Delete"]["Objects"]
+        first, second = ([(each["Key"], each.get("VersionId") or "") for each in reading] for reading in readings)
+    except (ExpatError, KeyError, TypeError, ValueError):
+        return False
+    return first == second
+
+
+def _judge_iam(parsed: Parsed) -> None:
+    for name, form in _IAM_FORMS.items():
+        if parsed.params.get(name) and not re.fullmatch(form, parsed.params[name], re.ASCII):
+            raise AwsError("ValidationError", f"The specified value for {name} is invalid. It must match {form}")
 
 
 def not_implemented(parsed: Parsed) -> AwsError:
