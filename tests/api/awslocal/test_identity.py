@@ -336,3 +336,72 @@ async def test_ssm_is_no_way_around_the_rights_to_a_secret(scene: Scene) -> None
         name = f"/aws/reference/secretsmanager/{secret}"
         assert await code_of(reader.call("ssm", "get_parameter", Name=name, WithDecryption=True)) == code
         assert await code_of(reader.call("ssm", "get_parameters", Names=[name], WithDecryption=True)) == code
+
+
+async def test_nothing_can_be_added_to_a_url_of_version_2(scene: Scene) -> None:
+    where, s3 = {"Bucket": "signed", "Key": "mine"}, scene.admin.client("s3", config=Config(signature_version="s3"))
+    await scene.admin.call("s3", "create_bucket", Bucket="signed")
+    await scene.admin.call("s3", "put_object", **where)
+    of_key = s3.generate_presigned_url("get_object", where)
+    of_bucket = s3.generate_presigned_url("list_objects_v2", {"Bucket": "signed", "Prefix": "m", "MaxKeys": 1})
+    assert [(await fetch(url))[0] for url in (of_key, of_bucket)] == [200, 200]
+    of_bucket = s3.generate_presigned_url("list_objects", {"Bucket": "signed"}).replace("encoding-type=url&", "")
+    added = [f"{of_key}&{name}" for name in ("legal-hold", "attributes", "acl", "%61cl", "%76ersionId=null")]
+    assert [(await fetch(url))[0] for url in (*added, f"{of_bucket}&encryption")] == [403] * 6
+
+
+async def test_keys_to_delete_are_read_in_one_way(scene: Scene) -> None:
+    await scene.admin.call("s3", "create_bucket", Bucket="shared")
+    await scene.admin.call("s3", "put_object", Bucket="shared", Key="kept")
+    denial = {"Effect": "Deny", "Action": "s3:*", "Resource": "arn:aws:s3:::shared/kept"}
+    ann = await scene.user("ann", {"Action": "s3:*", "Resource": "*"}, denial)
+    s3, body = ann.client("s3"), ""
+    s3.meta.events.register("before-call", lambda params, **_: params.update(body=body.encode()))
+    for keys, code in (
+        ("<Key> a&amp;ü </Key>", ""),
+        ("<Key>kept</Key>", "AccessDenied"),
+        ('<x:Key xmlns:x="x">other</x:Key><Key>kept</Key>', "MalformedXML"),
+    ):
+        body = f'<Delete xmlns="http://s3.amazonaws.com/doc/2006-03-01/"><Object>{keys}</Object></Delete>'
+        assert await code_of(asyncio.to_thread(s3.delete_objects, Bucket="shared", Delete={"Objects": []})) == code
+
+
+async def test_no_name_stands_for_another_role_or_user(scene: Scene) -> None:
+    trust = {"Action": "sts:AssumeRole", "Principal": {"AWS": f"{IAM}root"}}
+    await scene.role("boss", trust, {"Action": "*", "Resource": "*"})
+    own = {"Action": ["iam:*", "sts:*"], "Resource": [f"{IAM}user/app-*", f"{IAM}role/app-*"]}
+    app = await scene.user("app-1", own, {"Action": "eks:*", "Resource": "*"})
+    disguised = f"{IAM}role/app-1/boss"
+    pods = {"clusterName": SPEC.cluster, "namespace": "default", "serviceAccount": "app", "roleArn": disguised}
+    calls = (
+        ("eks", "create_pod_identity_association", pods, "AccessDeniedException"),
+        ("sts", "assume_role", {"RoleArn": disguised, "RoleSessionName": "app"}, "AccessDenied"),
+        ("iam", "create_user", {"UserName": "app-1/admin"}, "ValidationError"),
+        ("iam", "create_user", {"UserName": "min", "Path": "/app-1/ad"}, "ValidationError"),
+        ("iam", "create_user", {"UserName": "app-2"}, ""),
+        ("iam", "update_user", {"UserName": "app-2", "NewUserName": "app-3"}, ""),
+        ("iam", "update_user", {"UserName": "app-1", "NewUserName": "admin"}, "AccessDenied"),
+    )
+    found = [await code_of(app.call(service, operation, **params)) for service, operation, params, _ in calls]
+    assert found == [each[-1] for each in calls]
+
+
+async def test_rights_in_one_region_reach_no_other(scene: Scene) -> None:
+    ann = await scene.user("ann", {"Action": "*", "Resource": "arn:aws:*:us-east-1:*"})
+    keys = {"KeySchema": [{"AttributeName": "id", "KeyType": "HASH"}], "BillingMode": "PAY_PER_REQUEST"}
+    await ann.call(
+        "dynamodb",
+        "create_table",
+        TableName="one",
+        AttributeDefinitions=[{"AttributeName": "id", "AttributeType": "S"}],
+        **keys,
+    )
+    copies = [{"Create": {"RegionName": "eu-west-1"}}]
+    copied = {"AddReplicaRegions": [{"Region": "eu-west-1"}], "ForceOverwriteReplicaSecret": True}
+    await ann.call("secretsmanager", "create_secret", Name="one", SecretString="s")
+    found = [
+        await code_of(ann.call("dynamodb", "update_table", TableName="one", ReplicaUpdates=copies)),
+        await code_of(ann.call("secretsmanager", "replicate_secret_to_regions", SecretId="one", **copied)),
+        await code_of(ann.call("secretsmanager", "create_secret", Name="two", SecretString="s", **copied)),
+    ]
+    assert found == ["AccessDeniedException"] * 3

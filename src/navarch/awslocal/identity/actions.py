@@ -76,13 +76,21 @@ class Asked(NamedTuple):
     def on(self, resource: str | None) -> Need:
         return Need(f"{PREFIXES.get(self.service, self.service)}:{self.operation}", resource)
 
+    def elsewhere(self, region: str, action: str, resource: str) -> Need:
+        """Returns the need for a resource's copy in another region."""
+        parts = resource.split(":", 4)
+        return Need(action, ":".join([*parts[:3], region, parts[4]]), {"aws:requestedregion": (region,)})
+
 
 def needs(asked: Asked) -> list[Need]:
-    """Returns at least one. Parameters that are missing or malformed leave the resource unknown."""
+    """Returns at least one. Parameters that are missing or malformed leave the resource unknown, and spare no other need."""
+    found: list[Need] = []
     try:
-        return list(RULES.get(asked.service, _other)(asked)) or [asked.on(None)]
-    except (KeyError, TypeError, ValueError, AttributeError):
-        return [asked.on(None)]
+        for need in RULES.get(asked.service, _other)(asked):
+            found.append(need)  # noqa: PERF402
+    except (LookupError, TypeError, ValueError, AttributeError):
+        found.append(asked.on(None))
+    return found or [asked.on(None)]
 
 
 def _other(asked: Asked) -> Iterator[Need]:
@@ -109,6 +117,10 @@ def _dynamodb(asked: Asked) -> Iterator[Need]:
         index = params.get("IndexName") if asked.operation in ("Query", "Scan") else None
         name = params["ResourceArn" if "Tag" in asked.operation else "TableName"]
         yield asked.on(table(name) + (f"/index/{index}" if index else ""))
+        for update in params.get("ReplicaUpdates") or ():
+            for verb, replica in update.items():
+                action = "UpdateTable" if verb == "Update" else f"{verb}TableReplica"
+                yield asked.elsewhere(replica["RegionName"], f"dynamodb:{action}", table(name))
 
 
 def _s3(asked: Asked) -> Iterator[Need]:
@@ -153,7 +165,11 @@ def _secrets(asked: Asked) -> Iterator[Need]:
     elif asked.operation in ("ListSecrets", "GetRandomPassword"):
         yield asked.on("*")
     else:
-        yield asked.on(secret(asked.params["Name" if asked.operation == "CreateSecret" else "SecretId"]))
+        arn = secret(asked.params["Name" if asked.operation == "CreateSecret" else "SecretId"])
+        yield asked.on(arn)
+        for replica in asked.params.get("AddReplicaRegions") or ():
+            yield Need("secretsmanager:ReplicateSecretToRegions", arn)
+            yield asked.elsewhere(replica["Region"], "secretsmanager:CreateSecret", arn)
 
 
 def _ssm(asked: Asked) -> Iterator[Need]:
@@ -188,7 +204,8 @@ def _eks(asked: Asked) -> Iterator[Need]:
         yield asked.on(params.get("resourceArn") or asked.arn(f"cluster/{params.get('clusterName') or params['name']}"))
     field, service = PASSED_ROLES.get(operation, ("", ""))
     if role := params.get(field):
-        yield Need("iam:PassRole", role, {"iam:passedtoservice": (service,)})
+        real = asked.arn_of("role", role.rpartition("/")[2])  # a role is found whatever path is written
+        yield Need("iam:PassRole", real or role, {"iam:passedtoservice": (service,)})
 
 
 def entry_arn(region: str, cluster: str, principal: str) -> str:
@@ -204,6 +221,9 @@ def _iam(asked: Asked) -> Iterator[Need]:
             new = f"arn:aws:iam::{ACCOUNT}:{kind}{params.get('Path') or '/'}{name}"
             found = None if asked.operation == f"Create{word}" else asked.arn_of(kind, name)
             yield asked.on(found or new)._replace(context=context)
+            if found and (params.get(f"New{word}Name") or params.get("NewPath")):
+                path = params.get("NewPath") or found[found.index("/") :].removesuffix(name)
+                yield asked.on(f"arn:aws:iam::{ACCOUNT}:{kind}{path}{params.get(f'New{word}Name') or name}")
             return
     yield asked.on(params.get("PolicyArn") or params.get("OpenIDConnectProviderArn"))
 

@@ -20,6 +20,13 @@ from navarch.http.messages import Request
 ALGORITHM, UNSIGNED_PAYLOAD = "AWS4-HMAC-SHA256", "UNSIGNED-PAYLOAD"
 SKEW_SECONDS, LONGEST_SECONDS = 900, 7 * 86400
 FIELD = re.compile(r"(Credential|SignedHeaders|Signature)=([^,\s]+)")
+UNSIGNED_2 = {
+    *("AWSAccessKeyId", "Expires", "Signature", "content-type", "content-md5"),
+    *("list-type", "prefix", "delimiter", "encoding-type", "fetch-owner", "start-after", "continuation-token"),
+    *("marker", "key-marker", "version-id-marker", "upload-id-marker", "part-number-marker"),
+    *("max-keys", "max-uploads", "max-parts", "max-buckets", "bucket-region"),
+}
+"""What a URL of version 2 may have besides the subresources that it signs: the signature itself, and how to list."""
 
 
 class Signature(NamedTuple):
@@ -90,6 +97,8 @@ def check(request: Request, service: str, signature: Signature, secret: str) -> 
     right = _sign_4(request, service, signature, secret) if signature.scope else _sign_2(request, secret)
     if not hmac.compare_digest(right.encode(), _bytes(signature.value)):
         raise refused(service, MISMATCH)
+    if not signature.scope and (name := _uncovered_2(request)):
+        raise AwsError("AccessDenied", f"Signature Version 2 does not cover {name[:100]!r}: use version 4.", 403)
     if service == "s3" and signature.scope:
         amz = {name for name in request.headers if name.startswith("x-amz-")} - {"x-amz-content-sha256"}
         if not amz <= set(signature.headers):
@@ -126,6 +135,15 @@ def _payload(request: Request, service: str, signature: Signature) -> str:
     if service == "s3" and (said == UNSIGNED_PAYLOAD or said.startswith("STREAMING-")):
         return said
     return hashlib.sha256(request.body).hexdigest()
+
+
+def _uncovered_2(request: Request) -> str:
+    """Returns a parameter that anybody could have added. Names count as they are written: `%61cl` is not signed as `acl` is."""
+    from botocore.auth import HmacV1Auth
+
+    names = (pair.partition("=")[0] for pair in request.raw_query.split("&") if pair)
+    known = {*UNSIGNED_2, *HmacV1Auth.QSAOfInterest}
+    return next((name for name in names if name and name not in known and not name.lower().startswith("x-amz-")), "")
 
 
 def _sign_2(request: Request, secret: str) -> str:
