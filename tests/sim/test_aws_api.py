@@ -36,6 +36,7 @@ class Scripted(AwsApi):
         ("run_instances", "ReadTimeoutError", 503, 1, "ReadTimeoutError: no"),
         ("create_route", "EndpointConnectionError", 503, ATTEMPTS, '"us-east-1" is the name of a region'),
         ("describe_instances", "AuthFailure", 401, 1, "does not accept the credentials"),
+        ("get_caller_identity", "NoCredentialsError", 400, 1, "run `aws configure`"),
         ("create_route", "UnauthorizedOperation", 403, 1, "no right to create_route"),
     ],
 )

@@ -57,7 +57,7 @@ def may_repeat(operation: str, params: Obj, error: AwsError) -> bool:
 def explained(error: AwsError, operation: str, spec: AwsSpec) -> AwsError:
     """Returns the error with what would help, where the fault is in how the cluster is set up."""
     if error.code in NO_CREDENTIALS:
-        hint = "the control plane has no credentials for AWS: give its instance a role, or set AWS_ACCESS_KEY_ID"
+        hint = "AWS needs credentials: run `aws configure`, set AWS_ACCESS_KEY_ID, or give the instance a role"
     elif error.code in BAD_CREDENTIALS:
         hint = f"AWS does not accept the credentials in {spec.region}: check the key, the region and the clock"
     elif error.code in DENIED:
