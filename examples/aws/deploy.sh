@@ -9,6 +9,12 @@ say() { printf '  * %s\n' "$*"; }
 
 command -v buildah >/dev/null || { echo "deploy.sh builds an image with buildah: apt-get install buildah" >&2; exit 1; }
 
+# Before anything is made: `aws` and `kubectl` may each be set to something else than you think.
+endpoint=$(aws eks describe-cluster --name "$cluster" --query cluster.endpoint) ||
+  { echo 'For a cluster in a box, run first: eval "$(navarch aws env)"' >&2; exit 1; }
+[ "$(kubectl config view --minify -o jsonpath='{.clusters[0].cluster.server}')" = "$endpoint" ] ||
+  { echo "kubectl's context is not $cluster. Run: aws eks update-kubeconfig --name $cluster" >&2; exit 1; }
+
 say "table"
 aws dynamodb describe-table --table-name users >/dev/null 2>&1 ||
   aws dynamodb create-table --table-name users --billing-mode PAY_PER_REQUEST \
