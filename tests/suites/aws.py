@@ -15,8 +15,8 @@ from navarch.cluster.aws import box
 
 
 def lines() -> list[str]:
-    """Returns the README's commands but the first two, which the harness does in its own folders."""
-    return commands((ROOT / "README.md").read_text(), "## On AWS, without an account")[2:]
+    """Returns the README's commands but the first three, which the harness does in its own folders."""
+    return commands((ROOT / "README.md").read_text(), "## On AWS, without an account")[3:]
 
 
 def use(cluster: Cluster, url: str) -> None:
