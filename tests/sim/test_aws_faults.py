@@ -59,6 +59,8 @@ class FaultyApi(InlineApi):
     def __init__(self, world: World, fault: Callable[[str], str]) -> None:
         super().__init__(world)
         self.fault, self.crashed = fault, asyncio.Event()
+        self._made: dict[str, Obj] = {}
+        """Answers by client token. EC2 makes one volume for a token, however often it is sent; moto takes no notice of it."""
 
     async def _attempt(self, service: str, operation: str, params: Obj) -> Obj:
         fault = self.fault(operation)
@@ -69,7 +71,10 @@ class FaultyApi(InlineApi):
         }.get(fault):
             raise AwsError(refusal[0], "not now", refusal[1])
         await asyncio.sleep(10 if fault == "slow" else 0.1)
-        answer = await super()._attempt(service, operation, params)
+        token = params.get("ClientToken", "")
+        answer = self._made.get(token) or await super()._attempt(service, operation, params)
+        if token:
+            self._made[token] = answer
         if fault == "unanswered":
             raise AwsError("ReadTimeoutError", "no answer", 503)
         if fault == "crash":
