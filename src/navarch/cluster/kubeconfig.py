@@ -264,6 +264,11 @@ def _save_copies(config: ClusterConfig, copies: dict[str, str]) -> None:
 
 
 def remove_from_user_file(config: ClusterConfig) -> None:
+    """Takes out what `up` has written, and what `aws eks update-kubeconfig` has for this cluster of a box."""
+    for context in contexts(merged_files()) if config.spec.aws else ():
+        if context.cluster.startswith("arn:aws:eks:") and context.leads_to(config):
+            remove_context(context.name)
+            remove_context(context.cluster)  # another name, after --alias
     remove_context(context_name(config))
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import base64
 import ipaddress
 import itertools
 import os
@@ -15,12 +16,14 @@ from typing import Any
 import pytest
 import yaml
 
+from navarch.cloud.aws.spec import AwsSpec
 from navarch.cluster import kubeconfig, options, processes, ranges, state
 from navarch.cluster.config import ClusterConfig
 from navarch.cluster.errors import ClusterError
 from navarch.cluster.options import Options
 from navarch.host.supervisor import Process
 from navarch.node.layout import MachineLayout
+from navarch.node.spec import ClusterSpec
 
 ADMIN: dict[str, Any] = {
     "apiVersion": "v1",
@@ -56,6 +59,20 @@ def test_a_context_is_added_beside_others_and_taken_out_again(user_file: Path) -
     kubeconfig.remove_from_user_file(config)
     assert contexts(user_file) == {"names": ["work"], "current": "work"}
     assert yaml.safe_load(user_file.read_text())["users"] == other["users"]
+
+
+def test_a_context_of_eks_goes_with_its_cluster_and_with_no_other(user_file: Path, tmp_path: Path) -> None:
+    spec = ClusterSpec(aws=AwsSpec(region="us-east-1", cluster="class"))
+    config = ClusterConfig(layout=MachineLayout(state_root=tmp_path), spec=spec)
+    config.pki.mkdir(parents=True)
+    (config.pki / "ca.crt").write_bytes(b"class")
+    arn = "arn:aws:eks:us-east-1:123456789012:cluster/"
+    for name in ("other", "class"):
+        entry = {"server": kubeconfig.server_of(config), kubeconfig.AUTHORITY: base64.b64encode(name.encode()).decode()}
+        kubeconfig.add_context(kubeconfig.renamed(ADMIN | {"clusters": [{"cluster": entry}]}, arn + name))
+    kubeconfig.remove_from_user_file(config)
+    left = yaml.safe_load(user_file.read_text())
+    assert [entry["name"] for section in kubeconfig.SECTIONS for entry in left[section]] == [arn + "other"] * 3
 
 
 @pytest.mark.skipif(os.geteuid() != 0, reason="gives a file away")
