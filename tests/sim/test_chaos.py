@@ -21,7 +21,8 @@ ONCE_BROKEN = (1, 3, 37, 44, 95, 466)
 @pytest.mark.slow
 @pytest.mark.timeout(600)
 @pytest.mark.parametrize("first", range(0, RUNS, BATCH))
-def test_promises_are_kept(first: int) -> None:
+def test_promises_are_kept(first: int, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("PYTHONHASHSEED", "1")  # a run with a twin also depends on the order of sets
     seeds = range(first, min(first + BATCH, RUNS))
     told: list[str] = []
     for report in simulate_many(seeds, processes=os.cpu_count() or 1):

@@ -33,6 +33,8 @@ BOUNDS = (
     {"maxSurge": 1, "maxUnavailable": 0},
     {"maxSurge": 0, "maxUnavailable": 1},
 )
+ANSWER_SECONDS = 30.0
+"""A server that dies while it writes never answers."""
 ATTEMPTS = 30
 IMPATIENT = {
     "key": "node.kubernetes.io/unreachable",
@@ -126,9 +128,10 @@ class Scenario:
         self._cluster.tell(what)
         for _ in range(ATTEMPTS):
             try:
-                await order(self._cluster.user())
+                async with asyncio.timeout(ANSWER_SECONDS):
+                    await order(self._cluster.user())
                 return True
-            except ConnectionError:
+            except (ConnectionError, TimeoutError):
                 await asyncio.sleep(1)
             except StatusError as error:
                 if error.code in (404, 409, 429) and error.reason != "Conflict":
