@@ -1,4 +1,4 @@
-"""What EKS keeps of its clusters: what was asked for, and how far it has come. One file for each cluster."""
+"""The records of EKS's clusters: what was asked for, and how far it has come. One file for each cluster."""
 
 from __future__ import annotations
 

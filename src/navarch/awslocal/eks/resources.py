@@ -1,4 +1,4 @@
-"""What EKS makes in the account for a cluster and its node groups. Each step may be taken again after a crash."""
+"""Makes the resources in the account for a cluster and its node groups. Each step may be taken again after a crash."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What load balancers have on the machine: their addresses, their names in /etc/hosts, and whom they may dial."""
+"""The machine's side of load balancers: their addresses, their names in /etc/hosts, and whom they may dial."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What a listener does with a request: which rule, which group, which certificate, which headers. Pure functions.
+"""Decides how a listener treats a request: which rule, which group, which certificate, which headers. Pure functions.
 
 Source: the user guides of AWS's Application and Network Load Balancers."""
 

@@ -1,4 +1,4 @@
-"""What a call needs leave for: actions on resources. Source: AWS's Service Authorization Reference."""
+"""Finds the rights that a call needs: actions on resources. Source: AWS's Service Authorization Reference."""
 
 from __future__ import annotations
 
