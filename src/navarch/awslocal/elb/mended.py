@@ -172,7 +172,7 @@ class Mended:
         return await self._write(call, change)
 
     async def _deregister(self, call: Call) -> Obj:
-        """What is not registered is no error."""
+        """A target that is not registered is no error."""
 
         def change(kept: Any) -> Obj:
             group = _group(kept, call.params["TargetGroupArn"])

@@ -80,11 +80,11 @@ async def end(*tasks: asyncio.Task[Any]) -> None:
 
 
 class MalformedError(ConnectionError):
-    """What came is no HTTP, or its head is too long."""
+    """The bytes are no HTTP, or their head is too long."""
 
 
 class Head(NamedTuple):
-    """Of a request, with method and URL; or of an answer, with a status and its reason in place of the URL."""
+    """The head of a request, with method and URL; or of an answer, with a status and its reason in place of the URL."""
 
     method: str
     status: int

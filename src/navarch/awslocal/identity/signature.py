@@ -30,7 +30,7 @@ UNSIGNED_2 = {
 
 
 class Signature(NamedTuple):
-    """What a request claims."""
+    """The claims of a signed request."""
 
     key_id: str
     session_token: str

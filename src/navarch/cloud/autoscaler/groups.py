@@ -27,7 +27,7 @@ _PASSING = (*_STARTING, TO_BE_DELETED, CANDIDATE, "node.kubernetes.io/", "node.c
 
 
 class Past(NamedTuple):
-    """What is remembered of a group. Times are monotonic."""
+    """The remembered state of a group. Times are monotonic."""
 
     coming: int = 0
     coming_since: float = 0.0

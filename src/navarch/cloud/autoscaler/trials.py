@@ -33,7 +33,7 @@ class Scheduler(Protocol):
 
 
 class Option(NamedTuple):
-    """What a group could do for pending pods."""
+    """The help that a group could give to pending pods."""
 
     group: str
     nodes: int

@@ -29,7 +29,7 @@ _HEALTH = (
 
 
 class Annotations:
-    """Those of several objects; the last one that has an annotation counts."""
+    """The annotations of several objects; the last one that has an annotation counts."""
 
     def __init__(self, *owners: Obj) -> None:
         found = (item for each in owners for item in annotations_of(each).items())
