@@ -31,6 +31,7 @@ from navarch.cluster.aws.account.settings import ADMIN, DISCOVERY_KEY, NODE, Nod
 from navarch.cluster.progress import Progress
 
 ROUTER, PORT = "192.0.2.1", 5000
+CREATOR = "arn:aws:iam::123456789012:user/ann"
 AS_AN_INSTANCE = 'hostname "$1"; mount --bind "$2" /opt; shift 2; exec "$@"'
 
 
@@ -97,6 +98,7 @@ def test_instances_bring_themselves_up(api: AwsApi, site: Site, tmp_path: Path) 
         image=asyncio.run(api.call("ec2", "register_image", Name="ubuntu"))["ImageId"],
         root_device="/dev/sda1",
         wheel=own.key,
+        creator=CREATOR,
     )
     asyncio.run(procedure.make(api, place, settings, own, Progress()))
     seen = asyncio.run(observe(api, place))
@@ -114,6 +116,8 @@ def test_instances_bring_themselves_up(api: AwsApi, site: Site, tmp_path: Path) 
     cluster["server"] = f"https://{first.address}:6443"
     through_the_secret = AdminApi(admin)
     assert through_the_secret.nodes() == {"first": "", "node": ""}
+    entries = through_the_secret.get("/api/v1/namespaces/kube-system/configmaps/aws-access-entries")
+    assert CREATOR in entries["data"]["creator"]
     assert " never " in first.navarch("token", "list").stdout
     wait_for("the node knows its instance", lambda: through_the_secret.get("/api/v1/nodes/first")["spec"]["providerID"])
 

@@ -93,7 +93,7 @@ def make_core(store: Store, world: World, config: ApiServerConfig) -> tuple[Core
     scheme = Scheme(config.features.served(kinds()))
     caches = CacheSet(store, scheme.kinds)
     rbac = RbacAuthorizer(caches)
-    of_cloud = [config.cloud.authorizer(rbac)] if config.cloud else []
+    of_cloud = [config.cloud.authorizer(rbac, lambda *which: core.lookup(*which))] if config.cloud else []
     usual = UnionAuthorizer(
         (PrivilegedGroups(MASTERS), NodeAuthorizer(caches), rbac, *of_cloud, SelfAuthorizingPaths(HISTORY_PATH))
     )
@@ -135,7 +135,7 @@ class ApiServer:
             webhooks=self._webhooks,
             metrics=AdmissionMetrics(self.metrics),
             client=lambda: self.system,
-            of_cloud=config.cloud.admission_plugin(core.lookup) if config.cloud else None,
+            of_cloud=config.cloud.admission_plugins(core.lookup) if config.cloud else (),
         )
         core.admission.install([DenyListProtection(core.decide), *standard_plugins(admission)])
         operations = Operations(core.caches, core.admission, core.field_manager)

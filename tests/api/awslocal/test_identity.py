@@ -31,12 +31,13 @@ from navarch.client.resources import CONFIG_MAPS
 from navarch.cloud.aws.api import AwsApi, AwsError
 from navarch.cluster import pki, state
 from navarch.cluster.aws.box import issuer_of
-from navarch.cluster.aws.identity import access
+from navarch.cluster.aws.identity import access, entries
 from navarch.cluster.aws.identity.server import with_identity
 from navarch.cluster.certificates import new_key_pem
 from navarch.cluster.config import ClusterConfig
 from navarch.host.files import write_atomically
 from navarch.machinery.clock import RealWorld
+from navarch.machinery.errors import StatusError
 from navarch.machinery.types import Obj
 from navarch.node.layout import MachineLayout
 from navarch.node.spec import ClusterSpec
@@ -298,6 +299,23 @@ async def test_users_of_iam_log_in_by_aws_auth_and_by_access_entries(scene: Scen
     await scene.server.system.delete(CONFIG_MAPS, "aws-auth", "kube-system")
     assert await scene.status(token, "namespaces/team-a/pods") == 401
     assert scene.box.calls["sts:GetCallerIdentity"] == asked
+
+
+async def test_without_eks_access_entries_are_a_config_map(scene: Scene, tmp_path: Path) -> None:
+    client, token = scene.server.system, (await scene.user("ann")).cluster_token()
+    await client.create(CONFIG_MAPS, entries.of_creator(f"{IAM}user/ann"), entries.NAMESPACE)
+    assert await scene.status(token, "secrets") == 401  # whoever edits ConfigMaps does not overrule EKS
+    access.file_in(MachineLayout(state_root=tmp_path).state).unlink()
+    assert await scene.status(token, "secrets") == 200
+
+    grant = {"policyArn": access.CLUSTER_ADMIN, "accessScope": {"type": "namespace", "namespaces": ["team-*"]}}
+    ann = json.dumps({"principalArn": f"{IAM}user/ann", "accessPolicies": [grant]})
+    with pytest.raises(StatusError, match=r"data\[creator\].*has another entry"):
+        await client.patch(CONFIG_MAPS, entries.NAME, {"data": {"ann": ann}}, entries.NAMESPACE)
+    await client.patch(CONFIG_MAPS, entries.NAME, {"data": {"ann": ann, "creator": None}}, entries.NAMESPACE)
+    assert [await scene.status(token, path) for path in ("namespaces/team-a/pods", "secrets")] == [200, 403]
+    await client.patch(CONFIG_MAPS, entries.NAME, {"data": {"ann": None}}, entries.NAMESPACE)
+    assert await scene.status(token, "namespaces/team-a/pods") == 401
 
 
 async def test_a_call_is_not_read_before_its_signature(scene: Scene) -> None:

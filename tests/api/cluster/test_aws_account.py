@@ -20,10 +20,10 @@ from navarch.cloud.aws import api as aws_api
 from navarch.cloud.aws.api import AwsApi, AwsError
 from navarch.cloud.aws.tags import as_dict, as_list
 from navarch.cluster import pki
-from navarch.cluster.aws.account import instance, procedure, steps, user_data, wheel
+from navarch.cluster.aws.account import procedure, steps, user_data, wheel
 from navarch.cluster.aws.account.observed import observe
 from navarch.cluster.aws.account.settings import NodeGroup, Place, Settings
-from navarch.cluster.aws.identity import access
+from navarch.cluster.aws.identity import access, entries
 from navarch.cluster.errors import ClusterError
 from navarch.cluster.progress import Progress
 from navarch.host import config_file
@@ -284,18 +284,15 @@ def test_volumes_and_snapshots_stay_and_are_named(api: AwsApi) -> None:
     assert asyncio.run(api.call("ec2", "describe_snapshots", SnapshotIds=[snapshot]))["Snapshots"]
 
 
-async def test_the_creator_is_the_administrator_until_that_is_taken_back(api: AwsApi, tmp_path: Path) -> None:
+async def test_the_creator_is_the_administrator(api: AwsApi) -> None:
     settings = await procedure.settings_for(api, PLACE, {"image": await an_image(api)}, OLD)
     script = user_data.script(PLACE, settings, "control-plane", "api")
     (line,) = (each.removeprefix("orders=") for each in script.splitlines() if each.startswith("orders="))
     orders = config_file.decode(shlex.split(line)[0], user_data.Orders)
-    instance.admit_creator(orders, tmp_path)
-    entry = access.load(tmp_path).entry((await api.call("sts", "get_caller_identity"))["Arn"])
-    assert entry
+    made, problems = entries.parse(entries.of_creator(orders.creator)["data"])
+    entry = made.entry((await api.call("sts", "get_caller_identity"))["Arn"])
+    assert entry and not problems
     assert [grant.policy for grant in entry.grants] == [access.CLUSTER_ADMIN]
-    access.save(tmp_path, access.Access())
-    instance.admit_creator(orders, tmp_path)
-    assert not access.load(tmp_path).entries
 
 
 def test_another_cluster_of_that_name_is_neither_joined_nor_removed(api: AwsApi) -> None:

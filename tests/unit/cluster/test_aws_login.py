@@ -9,7 +9,7 @@ import pytest
 
 from navarch.apiserver.auth.authenticators import BadToken
 from navarch.cloud.aws.spec import AwsSpec
-from navarch.cluster.aws.identity import access
+from navarch.cluster.aws.identity import access, entries
 from navarch.cluster.aws.identity.login import origins, read_token
 from navarch.cluster.aws.identity.users import Caller, parse_aws_auth, user_of
 
@@ -86,3 +86,29 @@ def test_who_a_caller_is(mode: str, arn: str, expected: tuple[str, ...] | None) 
     given = replace(access.of_creator(f"{STS}assumed-role/maker/then", 0), mode=mode)
     user = user_of(Caller(arn, "ID", "111122223333", "KEY"), given, parse_aws_auth(AWS_AUTH))
     assert (user and (user.name, *user.groups)) == (expected and (*expected, "system:authenticated"))
+
+
+ANN = f"principalArn: {IAM}user/ann\n"
+
+
+@pytest.mark.parametrize(
+    ("text", "why"),
+    [
+        ("{ broken", "yaml"),
+        ("", "got `null`"),
+        ("principalArn: ann", "ARN of a user or a role"),
+        (ANN + "groups: [a]", "unknown field `groups`"),
+        (ANN + "kubernetesGroups: ['system:masters']", "cannot start with system:"),
+        (ANN + "accessPolicies: [{policyArn: a, accessScope: {type: cluster}}]", "one of AmazonEKS"),
+        (ANN + f"accessPolicies: [{{policyArn: '{access.ADMIN_VIEW}'}}]", "missing required field `accessScope`"),
+        (
+            ANN + f"accessPolicies: [{{policyArn: '{access.ADMIN_VIEW}', accessScope: {{type: namespace}}}}]",
+            "has names",
+        ),
+    ],
+)
+def test_a_malformed_entry_lets_nobody_in_and_locks_nobody_out(text: str, why: str) -> None:
+    made, problems = entries.parse({"bad": text, "good": f"principalArn: {IAM}role/team/Dev\nkubernetesGroups: [dev]"})
+    assert why in problems["bad"]
+    (entry,) = made.entries
+    assert (entry.username, entry.groups) == (STS + "assumed-role/Dev/{{SessionName}}", ("dev",))

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -58,8 +58,8 @@ class PluginContext:
     metrics: AdmissionMetrics
     client: Callable[[], Client]
     """The server's own, once it is there."""
-    of_cloud: Plugin | None = None
-    """Runs before the policies and webhooks that users write."""
+    of_cloud: Sequence[Plugin] = ()
+    """They run before the policies and webhooks that users write."""
 
 
 class Entry(NamedTuple):
@@ -222,8 +222,8 @@ def standard_plugins(context: PluginContext) -> list[Plugin]:
     check(context.settings)
     plugins: list[Plugin] = []
     for entry in PLUGINS:
-        if entry.name == "MutatingAdmissionPolicy" and context.of_cloud:
-            plugins.append(context.of_cloud)
+        if entry.name == "MutatingAdmissionPolicy":
+            plugins += context.of_cloud
         if context.settings.runs(entry.name, entry.by_default):
             plugins.append(entry.make(context))
     return plugins

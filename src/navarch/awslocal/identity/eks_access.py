@@ -21,7 +21,6 @@ from navarch.cluster.aws.identity.access import POLICIES, Access, AccessEntry, A
 from navarch.machinery.types import Obj
 
 INVALID = "InvalidParameterException"
-RESERVED = ("system:", "eks:", "aws:", "amazon:", "iam:")
 NODE_TYPES = ("EC2", "EC2_LINUX", "EC2_WINDOWS", "FARGATE_LINUX", "HYBRID_LINUX")
 MOST = 3000
 NAME = re.compile(r"[a-z0-9]([-.a-z0-9]{0,251}[a-z0-9])?")
@@ -137,11 +136,10 @@ def _named(entry: AccessEntry, params: Obj) -> AccessEntry:
     username, groups = params.get("username"), params.get("kubernetesGroups")
     if entry.type != "STANDARD" and (username or groups):
         raise AwsError(INVALID, "Only an access entry of type STANDARD has a username or groups of its own")
-    if (username or "").startswith(RESERVED):
-        raise AwsError(INVALID, f"The username must not begin with any of {', '.join(RESERVED)}")
-    for group in groups or ():
-        if group.startswith("system:"):
-            raise AwsError(INVALID, f"The kubernetes group name {group} is invalid, it cannot start with system:")
+    try:
+        access.check_names(username or "", groups or ())
+    except ValueError as error:
+        raise AwsError(INVALID, str(error)) from None
     return replace(entry, username=username or entry.username, groups=entry.groups if groups is None else tuple(groups))
 
 

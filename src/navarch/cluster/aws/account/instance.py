@@ -10,8 +10,8 @@ import json
 import os
 import subprocess
 import time
+import urllib.error
 from dataclasses import replace
-from pathlib import Path
 
 from navarch.cloud.aws.api import AwsApi
 from navarch.cluster import discovery, invitation, pki, processes, state, tokens
@@ -19,7 +19,7 @@ from navarch.cluster.adminapi import AdminApi
 from navarch.cluster.aws.account import procedure
 from navarch.cluster.aws.account.settings import ADMIN, API_PORT, CONTROL_PLANE, KEYS_KEY, NODE, POD_CIDR, SERVICE_CIDR
 from navarch.cluster.aws.account.user_data import Orders
-from navarch.cluster.aws.identity import access
+from navarch.cluster.aws.identity import entries
 from navarch.cluster.config import OWN_ETCD, ClusterConfig, url
 from navarch.cluster.errors import ClusterError
 from navarch.cluster.forks.lifecycle import rehearse
@@ -45,15 +45,17 @@ def boot(api: AwsApi, orders: Orders, layout: MachineLayout, progress: Progress)
     else:
         _join(api, orders, layout, progress)
     if config := state.load(layout):
-        admit_creator(orders, layout.state)
         with state.locked(layout.state_root), progress.step("secrets and the OIDC keys published"):
             _publish(api, orders, config, progress)
 
 
-def admit_creator(orders: Orders, folder: Path) -> None:
-    """Gives the creator an access entry on this control plane. Entries that somebody has changed stay as they are."""
-    if orders.creator and not access.file_in(folder).exists():
-        access.save(folder, access.of_creator(orders.creator, time.time()))
+def _admit_creator(orders: Orders, admin: AdminApi) -> None:
+    try:
+        admin.request("POST", f"/api/v1/namespaces/{entries.NAMESPACE}/configmaps", entries.of_creator(orders.creator))
+    except urllib.error.HTTPError as error:
+        with error:
+            if error.code != 409:
+                raise
 
 
 def _navarch(layout: MachineLayout, *words: str, **environment: str) -> bool:
@@ -112,6 +114,8 @@ def _publish(api: AwsApi, orders: Orders, config: ClusterConfig, progress: Progr
     paths = pki.paths(config)
     proof = {"caCertHash": discovery.ca_cert_hash(paths.ca_cert.read_bytes())}
     if not _read(api, orders, NODE):
+        if orders.creator:  # only now, so that an entry that was taken back does not return
+            _admit_creator(orders, admin)
         _write(api, orders, NODE, proof | {"token": tokens.create(admin, None, f"in the secret {place.secret(NODE)}")})
     if invites:
         token = tokens.create(admin, time.time() + INVITATION_SECONDS, f"in the secret {place.secret(CONTROL_PLANE)}")

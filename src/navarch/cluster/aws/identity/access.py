@@ -1,12 +1,13 @@
 """A cluster's access entries and pod identity associations: what EKS keeps outside of the cluster's own API.
 
-They are a file in the cluster's folder. The box writes it for EKS's calls, and whoever makes a cluster names its creator there.
+They are a file in the cluster's folder, which the box writes for EKS's calls. A cluster without that file has `entries.py`.
 """
 
 from __future__ import annotations
 
 import logging
 import os
+from collections.abc import Iterable
 from dataclasses import dataclass, field
 from pathlib import Path
 
@@ -27,6 +28,7 @@ POLICIES = {
 }
 """Access policy -> the cluster role that has its rules. No role stands for reading everything."""
 POD_AUDIENCE = "pods.eks.amazonaws.com"
+RESERVED = ("system:", "eks:", "aws:", "amazon:", "iam:")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -101,6 +103,15 @@ def default_username(principal: str) -> str:
     return arn.replace(":iam:", ":sts:", 1).replace(":role/", ":assumed-role/", 1) + "/{{SessionName}}"
 
 
+def check_names(username: str, groups: Iterable[str]) -> None:
+    """Raises ValueError where an entry may not have these."""
+    if username.startswith(RESERVED):
+        raise ValueError(f"The username must not begin with any of {', '.join(RESERVED)}")
+    for group in groups:
+        if group.startswith("system:"):
+            raise ValueError(f"The kubernetes group name {group} is invalid, it cannot start with system:")
+
+
 def of_creator(arn: str, now: float, mode: str = BOTH) -> Access:
     """Returns the access to a new cluster, whose creator is its administrator."""
     grants = (Grant(policy=CLUSTER_ADMIN, created=now),)
@@ -130,16 +141,16 @@ class AccessFile:
     def __init__(self, state: Path) -> None:
         self._state, self._path = state, file_in(state)
         self._seen: tuple[int, int, int] | None = None
-        self._access = Access()
+        self._access: Access | None = None
 
-    def now(self) -> Access:
-        """A file that cannot be read lets nobody in."""
+    def now(self) -> Access | None:
+        """Returns None where there is no file. One that cannot be read lets nobody in."""
         try:
             found = os.stat(self._path)
             if (seen := (found.st_ino, found.st_mtime_ns, found.st_size)) != self._seen:
                 self._seen, self._access = seen, load(self._state)
         except FileNotFoundError:
-            self._seen, self._access = None, Access()
+            self._seen, self._access = None, None
         except OSError as error:
             log.error("no user of IAM can log in: %s", error)
             self._seen, self._access = None, Access(mode=API)

@@ -19,11 +19,12 @@ from urllib.parse import parse_qsl, urlsplit
 from navarch.apiserver.auth.authenticators import BadToken, Verified
 from navarch.apiserver.auth.tokens import Lookup
 from navarch.cloud.aws.spec import AwsSpec
-from navarch.cluster.aws.identity.access import AccessFile, canonical
+from navarch.cluster.aws.identity.access import canonical
+from navarch.cluster.aws.identity.entries import CONFIG_MAPS, CurrentAccess
 from navarch.cluster.aws.identity.users import Caller, parse_aws_auth, user_of
 from navarch.http.client import Pool
 from navarch.machinery.clock import World
-from navarch.machinery.types import GroupResource, Obj
+from navarch.machinery.types import Obj
 
 PREFIX, CLUSTER_HEADER = "k8s-aws-v1.", "x-k8s-aws-id"
 LONGEST_TOKEN, TOKEN_SECONDS = 4096, 900
@@ -43,7 +44,6 @@ PARAMETERS = frozenset(("action", "version")) | {
 URL = re.compile(r"(https?://[-a-z0-9.:\[\]]+)/\?([-\w.~%&=+/;]+)", re.ASCII)
 GOOD_SECONDS, BAD_SECONDS, ANSWER_SECONDS = 120.0, 10.0, 10.0
 REMEMBERED, AT_ONCE, LONGEST_ANSWER = 1024, 32, 16 * 1024
-CONFIG_MAPS = GroupResource("", "configmaps")
 
 
 class Presigned(NamedTuple):
@@ -100,7 +100,7 @@ def read_token(token: str, allowed: frozenset[str], now: float) -> Presigned:
 class IamTokens:
     """The source of these tokens. It remembers what STS has said, and maps that to a user anew at every request."""
 
-    def __init__(self, aws: AwsSpec, audience: str, lookup: Lookup, access: AccessFile, world: World) -> None:
+    def __init__(self, aws: AwsSpec, audience: str, lookup: Lookup, access: CurrentAccess, world: World) -> None:
         self._aws, self._origins, self._audience = aws, origins(aws), audience
         self._lookup, self._access, self._world = lookup, access, world
         self._known: OrderedDict[str, tuple[float, Caller | str]] = OrderedDict()

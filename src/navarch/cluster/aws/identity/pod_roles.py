@@ -12,7 +12,8 @@ from navarch.apiserver.admission.chain import BasePlugin, creates_pod
 from navarch.apiserver.admission.interface import AdmissionRequest
 from navarch.apiserver.auth.tokens import ACCOUNTS, Lookup
 from navarch.cloud.aws.spec import AwsSpec
-from navarch.cluster.aws.identity.access import POD_AUDIENCE, AccessFile, Association
+from navarch.cluster.aws.identity.access import POD_AUDIENCE, Association
+from navarch.cluster.aws.identity.entries import CurrentAccess
 from navarch.machinery.types import Obj
 
 PREFIX = "eks.amazonaws.com/"
@@ -31,7 +32,7 @@ class Role(NamedTuple):
 class PodRoles(BasePlugin):
     name = "PodIdentityWebhook"
 
-    def __init__(self, aws: AwsSpec, lookup: Lookup, access: AccessFile) -> None:
+    def __init__(self, aws: AwsSpec, lookup: Lookup, access: CurrentAccess) -> None:
         self._aws, self._lookup, self._access = aws, lookup, access
 
     def matches(self, request: AdmissionRequest) -> bool:

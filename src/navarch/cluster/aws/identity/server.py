@@ -13,6 +13,7 @@ from navarch.apiserver.auth.tokens import Lookup
 from navarch.apiserver.config import ApiServerConfig
 from navarch.cloud.aws.spec import AwsSpec
 from navarch.cluster.aws.identity.access import AccessFile
+from navarch.cluster.aws.identity.entries import CurrentAccess, EntryCheck
 from navarch.cluster.aws.identity.login import IamTokens
 from navarch.cluster.aws.identity.pod_roles import PodRoles
 from navarch.cluster.aws.identity.users import AccessPolicies
@@ -32,10 +33,13 @@ class AwsIdentity:
     state: Path
 
     def token_source(self, lookup: Lookup, world: World) -> TokenSource:
-        return IamTokens(self.aws, self.audience, lookup, AccessFile(self.state), world)
+        return IamTokens(self.aws, self.audience, lookup, self._access(lookup), world)
 
-    def authorizer(self, rbac: RbacAuthorizer) -> Authorizer:
-        return AccessPolicies(AccessFile(self.state), rbac)
+    def authorizer(self, rbac: RbacAuthorizer, lookup: Lookup) -> Authorizer:
+        return AccessPolicies(self._access(lookup), rbac)
 
-    def admission_plugin(self, lookup: Lookup) -> Plugin:
-        return PodRoles(self.aws, lookup, AccessFile(self.state))
+    def admission_plugins(self, lookup: Lookup) -> list[Plugin]:
+        return [PodRoles(self.aws, lookup, self._access(lookup)), EntryCheck(AccessFile(self.state))]
+
+    def _access(self, lookup: Lookup) -> CurrentAccess:
+        return CurrentAccess(AccessFile(self.state), lookup)

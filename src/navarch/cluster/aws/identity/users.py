@@ -11,7 +11,8 @@ from navarch.apiserver.auth.interface import Attributes
 from navarch.apiserver.auth.rbac import RbacAuthorizer, Rule
 from navarch.apiserver.auth.union import NO_OPINION
 from navarch.apiserver.request import Decision, User
-from navarch.cluster.aws.identity.access import ADMIN_VIEW, API, CONFIG_MAP, POLICIES, Access, AccessFile, canonical
+from navarch.cluster.aws.identity.access import ADMIN_VIEW, API, CONFIG_MAP, POLICIES, Access, canonical
+from navarch.cluster.aws.identity.entries import CurrentAccess
 from navarch.machinery.decode import parse_yaml
 from navarch.machinery.errors import StatusError
 
@@ -113,7 +114,7 @@ def _mapped(caller: Caller, access: Access, aws_auth: AwsAuth) -> Mapped | None:
 class AccessPolicies:
     """The authorizer of what is associated with access entries. As on EKS, RBAC knows nothing of it."""
 
-    def __init__(self, access: AccessFile, rbac: RbacAuthorizer) -> None:
+    def __init__(self, access: CurrentAccess, rbac: RbacAuthorizer) -> None:
         self._access, self._rbac = access, rbac
 
     def authorize(self, attributes: Attributes) -> Decision:
