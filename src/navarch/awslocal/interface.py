@@ -70,6 +70,10 @@ class Box(Protocol):
         """Calls a function that touches moto's backends, on their thread. `changes` are the services that it writes to."""
         ...
 
+    def arn_of(self, call: Call) -> str | None:
+        """Returns the first answer of a part's `arn_of`."""
+        ...
+
     def changes(self, *services: str) -> asyncio.Event:
         """Returns an event that is set now, and after each write to one of the services. Its user clears it."""
         ...
@@ -89,6 +93,10 @@ class Part:
 
     async def screen(self, call: Call) -> None:
         """Is asked before the request is read, which can cost much: `operation` and `params` are empty. Raises AwsError."""
+
+    def arn_of(self, call: Call) -> str | None:
+        """Returns the ARN of what a call is about, where the part keeps it and the parameters do not tell all of it."""
+        return None
 
     async def admit(self, call: Call) -> None:
         """Is asked before any call is answered. Raises AwsError to refuse it."""

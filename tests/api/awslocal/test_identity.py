@@ -10,13 +10,13 @@ import urllib.request
 from collections.abc import AsyncIterator, Awaitable
 from dataclasses import replace
 from pathlib import Path
-from typing import Any
 
 import pytest
 from botocore.config import Config
 from botocore.exceptions import ClientError
 from tests.support.apiserver import api_server
 from tests.support.aws import SPEC, RunningBox, running_box
+from tests.support.iam import IAM, Somebody, code_of, policy
 from tests.support.requests import send
 
 from navarch.apiserver.config import ApiServerConfig
@@ -42,7 +42,6 @@ from navarch.machinery.types import Obj
 from navarch.node.layout import MachineLayout
 from navarch.node.spec import ClusterSpec
 
-IAM = f"arn:aws:iam::{ACCOUNT}:"
 TABLE = f"arn:aws:dynamodb:us-east-1:{ACCOUNT}:table/"
 
 
@@ -51,19 +50,6 @@ class Later(RealWorld):
 
     def now(self) -> float:
         return time.time() + self.ahead
-
-
-def policy(*statements: Obj) -> str:
-    return json.dumps({"Version": "2012-10-17", "Statement": [{"Effect": "Allow", **each} for each in statements]})
-
-
-async def code_of(call: Awaitable[Any]) -> str:
-    """Returns the code of the refusal, or "" where there is none."""
-    try:
-        await call
-    except ClientError as error:
-        return error.response.get("Error", {}).get("Code", "")
-    return ""
 
 
 async def fetch(url: str | urllib.request.Request) -> tuple[int, bytes]:
@@ -76,28 +62,6 @@ async def fetch(url: str | urllib.request.Request) -> tuple[int, bytes]:
                 return error.code, error.read()
 
     return await asyncio.to_thread(get)
-
-
-class Somebody:
-    def __init__(self, box: RunningBox, key: Obj) -> None:
-        self.key, self._box, self._clients = key, box, dict[str, Any]()
-
-    def client(self, service: str, **more: Any) -> Any:
-        key = {"aws_access_key_id": self.key["AccessKeyId"], "aws_secret_access_key": self.key["SecretAccessKey"]}
-        return self._box.client(service, aws_session_token=self.key.get("SessionToken"), **key, **more)
-
-    async def call(self, service: str, operation: str, **params: Any) -> Obj:
-        if service not in self._clients:
-            self._clients[service] = self.client(service)
-        return await asyncio.to_thread(getattr(self._clients[service], operation), **params)
-
-    def cluster_token(self, cluster: str = SPEC.cluster) -> str:
-        """Returns what `aws eks get-token` prints, by the command's own code."""
-        from awscli.customizations.eks.get_token import STSClientFactory, TokenGenerator  # pyright: ignore
-
-        sts, factory = self.client("sts"), STSClientFactory(None)
-        factory._register_k8s_aws_id_handlers(sts)  # pyright: ignore[reportPrivateUsage]
-        return TokenGenerator(sts).get_token(cluster)
 
 
 class Scene:

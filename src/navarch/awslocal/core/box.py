@@ -148,6 +148,9 @@ class LocalBox:
                 return part
         raise LookupError(f"the box has no part {kind.__name__}")
 
+    def arn_of(self, call: Call) -> str | None:
+        return next(filter(None, (part.arn_of(call) for part in self._parts)), None)
+
     def changes(self, *services: str) -> asyncio.Event:
         event = asyncio.Event()
         event.set()

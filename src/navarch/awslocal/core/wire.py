@@ -213,6 +213,7 @@ def execute(parsed: Parsed, region: str) -> Answer:
     responder.get_region_from_url = lambda *_: region
     respond = responder._dispatch
     if parsed.service == "s3":
+        _leave_policies_to_iam()
         respond = responder.key_response if "Key" in parsed.params else responder.bucket_response
     request = parsed.request
     try:
@@ -222,6 +223,14 @@ def execute(parsed: Parsed, region: str) -> Answer:
     except NotImplementedError as error:
         raise AwsError("NotImplemented", f"{not_implemented(parsed).message} ({error})", 501) from None
     return _answer(status, headers, body)
+
+
+def _leave_policies_to_iam() -> None:
+    """Stops moto from judging by a bucket's policy: it heeds no condition, and takes the method for the action."""
+    from moto.iam.access_control import PermissionResult
+    from moto.s3.models import FakeBucket
+
+    FakeBucket.get_permission = lambda self, action, resource: PermissionResult.NEUTRAL
 
 
 def _answer(status: int, headers: Mapping[str, Any], body: str | bytes | None) -> Answer:

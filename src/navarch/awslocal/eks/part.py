@@ -69,6 +69,14 @@ class Eks(Part):
             ("autoscaling", "UpdateAutoScalingGroup"): self._resize,
         }
 
+    def arn_of(self, call: Call) -> str | None:
+        if call.service != "eks":
+            return None
+        name = call.params.get("clusterName") or call.params.get("name")
+        cluster = self.keeper.records.clusters.get((call.region, str(name)))
+        group = cluster.groups.get(str(call.params.get("nodegroupName"))) if cluster else None
+        return cluster.arn_of(group) if cluster and group else None
+
     async def run(self) -> None:
         if self.box.place:
             await self.keeper.run()

@@ -7,7 +7,7 @@ from dataclasses import replace
 from datetime import UTC, datetime
 from functools import cached_property, partial
 
-from navarch.awslocal.identity import actions, principals, signature
+from navarch.awslocal.identity import actions, principals, resource_policies, signature
 from navarch.awslocal.identity.policy import Context, Question
 from navarch.awslocal.identity.principals import AWS_MANAGED, Principal
 from navarch.awslocal.identity.refusals import SESSION_EXPIRED, UNKNOWN_KEY, denied, refused
@@ -39,7 +39,7 @@ class Gate(Part):
             return  # the token says who asks
         caller = await self.signer(call)
         if call.service != "sts":  # STS goes by trust policies, and tells anybody who they are
-            await self.box.in_moto(partial(_judge, caller, call, self.context(call)))
+            await self.box.in_moto(partial(_judge, caller, call, self.context(call), self.box.arn_of(call)))
         call.caller = caller.caller
         if call.service == "iam":
             await self.load_managed(call.params.get("PolicyArn") or call.params.get("PermissionsBoundary") or "")
@@ -109,15 +109,18 @@ class Gate(Part):
         The code is AccessDeniedException where they may not, and another where the ticket is not good."""
         service = action.partition(":")[0]
         caller = await self._of_session(service, TICKET, ticket)
-        if why := caller.refusal(Question(action, resource, self._context(request, resource.split(":")[3]))):
+        region = resource.split(":")[3]
+        question = Question(action, resource, self._context(request, region))
+        if why := await self.box.in_moto(partial(resource_policies.refusal, caller, question, region)):
             raise denied(service, caller.caller, action, resource, why)
 
 
-def _judge(caller: Principal, call: Call, context: Context) -> None:
+def _judge(caller: Principal, call: Call, context: Context, own_arn: str | None) -> None:
     """Runs on moto's thread. Raises AwsError."""
     asked = actions.Asked(
-        call.service, call.operation, call.region, call.params, partial(principals.arn_of, call.region)
+        call.service, call.operation, call.region, call.params, partial(principals.arn_of, call.region), own_arn
     )
     for need in actions.needs(asked):
-        if why := caller.refusal(Question(need.action, need.resource, {**context, **need.context})):
+        question = Question(need.action, need.resource, {**context, **need.context})
+        if why := resource_policies.refusal(caller, question, call.region):
             raise denied(call.service, caller.caller, need.action, need.resource, why)

@@ -8,6 +8,7 @@ from collections.abc import Awaitable, Mapping
 import orjson
 
 from navarch.awslocal.identity import clusters
+from navarch.awslocal.identity.actions import provider_arn
 from navarch.awslocal.interface import Call, Operation, Part
 from navarch.http.messages import Request, Response
 from navarch.machinery.types import Obj
@@ -18,9 +19,8 @@ class Issuers(Part):
         return {("iam", f"{verb}OpenIDConnectProvider"): self._of_provider for verb in ("Get", "Delete")}
 
     async def _of_provider(self, call: Call) -> Obj:
-        """Scripts that are made for AWS cut only `https://` off an issuer, to get its provider's ARN."""
         arn = call.params["OpenIDConnectProviderArn"]
-        call.params["OpenIDConnectProviderArn"] = arn.replace(":oidc-provider/http://", ":oidc-provider/")
+        call.params["OpenIDConnectProviderArn"] = provider_arn(arn)
         return await self.box.forward(call)
 
     def serve(self, request: Request) -> Awaitable[Response] | None:

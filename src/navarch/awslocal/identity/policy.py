@@ -36,7 +36,7 @@ class Question(NamedTuple):
     """None: the box does not know which resource the call is about."""
     context: Context
     principals: frozenset[tuple[str, str]] | None = None
-    """For a trust policy: the names of who asks, each with its kind (AWS, Federated, Service)."""
+    """For a policy of a resource, such as a trust policy: the names of who asks, each with its kind (AWS, Federated, Service)."""
 
 
 def evaluate(documents: Iterable[str], question: Question) -> Verdict:
@@ -89,6 +89,8 @@ def _applies(statement: Obj, asked: Question) -> Answer:
         subject = element("Resource", lambda pattern: _is_resource(pattern, asked))
     else:
         subject = element("Principal", lambda named: _is_principal(named, principals))
+        if "Resource" in statement or "NotResource" in statement:
+            subject = _all((subject, element("Resource", lambda pattern: _is_resource(pattern, asked))))
     conditions = (
         _holds(name, key.lower(), _list(values), asked.context)
         for name, keys in statement.get("Condition", {}).items()

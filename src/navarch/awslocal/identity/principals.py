@@ -12,6 +12,7 @@ from navarch.awslocal.interface import ACCOUNT
 from navarch.cluster.aws.identity.access import canonical
 
 AWS_MANAGED = "arn:aws:iam::aws:policy/"
+THE_ACCOUNT = frozenset((("AWS", ACCOUNT), ("AWS", f"arn:aws:iam::{ACCOUNT}:root")))
 CONTROL_PLANE = f"arn:aws:iam::{ACCOUNT}:role/aws-service-role/eks.amazonaws.com/AWSServiceRoleForAmazonEKS"
 """The role of the box's control planes. IAM does not list it, so that nobody can delete it under them."""
 CONTROL_PLANE_ID = "AROANAVARCHCONTROLPLANE"
@@ -62,8 +63,10 @@ class Principal:
             **{f"aws:principaltag/{key.lower()}": (value,) for key, value in tags.items()},
         }
 
-    def refusal(self, question: Question, trusted: bool = False) -> str:
-        """Returns why it may not, in AWS's words; "" where it may. `trusted`: the resource's own policy lets it."""
+    def refusal(self, question: Question, trusted: bool = False, unbounded: bool = False) -> str:
+        """Returns why it may not, in AWS's words; "" where it may. `trusted`: the resource's own policy lets it.
+
+        `unbounded`: that policy names the very user or session, so that only a denial stands in the way."""
         layers = {"identity-based policy": self.policies}
         if self.boundary is not None:
             layers["permissions boundary"] = (self.boundary,)
@@ -75,7 +78,7 @@ class Principal:
             if verdict is Verdict.DENIED:
                 return f"with an explicit deny in {'an' if kind[0] == 'i' else 'a'} {kind}"
         for kind, verdict in verdicts.items():
-            if verdict is not Verdict.ALLOWED and not (trusted and kind == "identity-based policy"):
+            if verdict is not Verdict.ALLOWED and not (unbounded or (trusted and kind == "identity-based policy")):
                 return f"because no {kind} allows the {question.action} action"
         return ""
 
@@ -161,7 +164,13 @@ def audiences_of(provider: str) -> list[str] | None:
 
 
 def arn_of(region: str, kind: str, name: str) -> str | None:
-    """Finds a secret, user, role or group by its name."""
+    """Finds a secret, user, role or group by its name, and the object of an upload by `BUCKET/ID`."""
+    if kind == "upload":
+        from moto.s3.models import s3_backends
+
+        bucket, _, upload = name.partition("/")
+        uploads: Any = getattr(s3_backends[ACCOUNT]["aws"].buckets.get(bucket), "multiparts", {})
+        return f"arn:aws:s3:::{bucket}/{uploads[upload].key_name}" if upload in uploads else None
     if kind == "secret":
         from moto.secretsmanager.models import secretsmanager_backends
 

@@ -11,7 +11,7 @@ from datetime import UTC, datetime
 from navarch.awslocal.identity import principals, web_identity
 from navarch.awslocal.identity.gate import Gate
 from navarch.awslocal.identity.policy import Context, Question, Verdict, evaluate
-from navarch.awslocal.identity.principals import Principal, Role
+from navarch.awslocal.identity.principals import THE_ACCOUNT, Principal, Role
 from navarch.awslocal.identity.refusals import denied
 from navarch.awslocal.identity.sessions import Session
 from navarch.awslocal.identity.web_identity import INVALID, WebIdentity
@@ -25,7 +25,6 @@ ASSUME, TAG, WITH_WEB_IDENTITY = "sts:AssumeRole", "sts:TagSession", "sts:Assume
 NOT_TRUSTED = f"Not authorized to perform {WITH_WEB_IDENTITY}"
 SESSION_NAME = re.compile(r"[\w+=,.@-]{2,64}", re.ASCII)
 SHORTEST, HOUR, LONGEST_POLICY = 900, 3600, 2048
-THE_ACCOUNT = frozenset((("AWS", ACCOUNT), ("AWS", f"arn:aws:iam::{ACCOUNT}:root")))
 
 
 class Sts(Part):

@@ -1,0 +1,99 @@
+"""A resource's own policy counts, and no other way to name the resource gets around a denial."""
+
+from __future__ import annotations
+
+from collections.abc import AsyncIterator
+from typing import Any
+
+import pytest
+from tests.support.aws import RunningBox, running_box
+from tests.support.iam import IAM, Somebody, code_of, policy
+
+from navarch.awslocal.identity.gate import Gate
+from navarch.awslocal.identity.issuers import Issuers
+from navarch.awslocal.interface import ACCOUNT
+from navarch.machinery.types import Obj
+
+EVERYTHING = {"Action": "*", "Resource": "*"}
+
+
+@pytest.fixture
+async def box() -> AsyncIterator[RunningBox]:
+    async with running_box(parts=(Gate, Issuers)) as box:
+        yield box
+
+
+async def user(box: RunningBox, name: str, *statements: Obj) -> Somebody:
+    await box.api.call("iam", "create_user", UserName=name)
+    if statements:
+        await box.api.call("iam", "put_user_policy", UserName=name, PolicyName="p", PolicyDocument=policy(*statements))
+    return Somebody(box, (await box.api.call("iam", "create_access_key", UserName=name))["AccessKey"])
+
+
+async def test_policies_of_resources_deny_and_allow(box: RunningBox) -> None:
+    def document(action: str) -> str:
+        about = {"Action": action, "Resource": "arn:aws:s3:::one/*" if action == "s3:*" else "*"}
+        return policy(
+            {"Effect": "Deny", "Principal": {"AWS": f"{IAM}user/denied"}, **about},
+            {"Effect": "Deny", "Principal": "*", "Condition": {"Bool": {"aws:SecureTransport": "false"}}, **about},
+            {"Principal": {"AWS": [f"{IAM}user/named", f"{IAM}root"]}, **about},
+        )
+
+    call, keys = box.api.call, [{"AttributeName": "id", "KeyType": "HASH"}]
+    people = [await user(box, "denied", EVERYTHING), await user(box, "named"), await user(box, "other")]
+    await call("s3", "create_bucket", Bucket="one")
+    await call("s3", "put_bucket_policy", Bucket="one", Policy=document("s3:*"))
+    await call("sqs", "create_queue", QueueName="one", Attributes={"Policy": document("sqs:*")})
+    await call("secretsmanager", "create_secret", Name="one", SecretString="s")
+    await call("secretsmanager", "put_resource_policy", SecretId="one", ResourcePolicy=document("secretsmanager:*"))
+    await call("ecr", "create_repository", repositoryName="one")
+    await call("ecr", "set_repository_policy", repositoryName="one", policyText=document("ecr:*"))
+    table = {"AttributeDefinitions": [{"AttributeName": "id", "AttributeType": "S"}], "BillingMode": "PAY_PER_REQUEST"}
+    arn = (await call("dynamodb", "create_table", TableName="one", KeySchema=keys, **table))["TableDescription"]
+    await call("dynamodb", "put_resource_policy", ResourceArn=arn["TableArn"], Policy=document("dynamodb:*"))
+    calls: list[tuple[str, str, Any]] = [
+        ("s3", "put_object", {"Bucket": "one", "Key": "k"}),
+        ("sqs", "send_message", {"QueueUrl": "one", "MessageBody": "m"}),
+        ("secretsmanager", "get_secret_value", {"SecretId": "one"}),
+        ("ecr", "list_images", {"repositoryName": "one"}),
+        ("dynamodb", "scan", {"TableName": "one"}),
+    ]
+    for service, operation, params in calls:
+        found = [(await code_of(each.call(service, operation, **params)))[:12] for each in people]
+        assert found == ["AccessDenied", "", "AccessDenied"], service
+    by_filter = people[0].call("secretsmanager", "batch_get_secret_value", Filters=[{"Key": "name", "Values": ["o"]}])
+    assert await code_of(by_filter) == "AccessDeniedException"
+    assert await code_of(people[0].call("s3", "list_objects_v2", Bucket="one")) == ""
+    assert await code_of(people[1].call("s3", "list_objects_v2", Bucket="one")) == "AccessDenied"
+
+    locked = policy({"Effect": "Deny", "Principal": "*", "Action": "s3:*", "Resource": "arn:aws:s3:::one"})
+    await call("s3", "put_bucket_policy", Bucket="one", Policy=locked)
+    assert await code_of(people[0].call("s3", "delete_bucket_policy", Bucket="one")) == "AccessDenied"
+    await box.admin.call("s3", "delete_bucket_policy", Bucket="one")
+
+
+async def test_no_other_name_gets_around_a_denial(box: RunningBox) -> None:
+    call, repository = box.api.call, f"arn:aws:ecr:us-east-1:{ACCOUNT}:repository/one"
+    guarded = [repository, "arn:aws:s3:::one/guarded", f"{IAM}oidc-provider/a.example"]
+    actions = ["s3:GetObject", "s3:PutObjectLegalHold", "s3:PutObjectTagging", "s3:PutLifecycleConfiguration"]
+    denials = {"Action": "*", "Resource": guarded}, {"Action": [*actions, "iam:DeleteRole"], "Resource": "*"}
+    ann = await user(box, "ann", EVERYTHING, *({"Effect": "Deny", **each} for each in denials))
+    await call("ecr", "create_repository", repositoryName="one")
+    await call("iam", "create_role", RoleName="r", AssumeRolePolicyDocument="{}")
+    await call("s3", "create_bucket", Bucket="one")
+    upload = (await call("s3", "create_multipart_upload", Bucket="one", Key="guarded"))["UploadId"]
+    free, rules = {"Bucket": "one", "Key": "free"}, {"Rules": [{"Status": "Enabled", "Prefix": ""}]}
+    await ann.call("s3", "put_object", **free)
+    calls: list[tuple[str, str, Any]] = [
+        ("ecr", "list_tags_for_resource", {"resourceArn": repository.replace("us-east-1", "eu-west-1")}),
+        ("ecr", "list_tags_for_resource", {"resourceArn": repository + "\n"}),
+        ("s3", "upload_part", free | {"UploadId": upload, "PartNumber": 1}),
+        ("s3", "copy_object", {"Bucket": "one", "Key": "copy", "CopySource": "one/free?versionId=&a"}),
+        ("s3", "put_object", free | {"Tagging": "a=b"}),
+        ("s3", "put_object_legal_hold", free | {"VersionId": "null", "LegalHold": {"Status": "OFF"}}),
+        ("s3", "put_bucket_lifecycle", {"Bucket": "one", "LifecycleConfiguration": rules}),
+        ("iam", "delete_service_linked_role", {"RoleName": "r"}),
+        ("iam", "get_open_id_connect_provider", {"OpenIDConnectProviderArn": f"{IAM}oidc-provider/http://a.example"}),
+    ]
+    for service, operation, params in calls:
+        assert (await code_of(ann.call(service, operation, **params))).startswith("AccessDenied"), params
