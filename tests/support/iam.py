@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import asyncio
 import json
+import urllib.error
+import urllib.request
 from collections.abc import Awaitable
 from typing import Any
 
@@ -27,6 +29,18 @@ async def code_of(call: Awaitable[Any]) -> str:
     except ClientError as error:
         return error.response.get("Error", {}).get("Code", "")
     return ""
+
+
+async def fetch(url: str | urllib.request.Request) -> tuple[int, bytes]:
+    def get() -> tuple[int, bytes]:
+        try:
+            with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(url, timeout=60) as answer:
+                return answer.status, answer.read()
+        except urllib.error.HTTPError as error:
+            with error:
+                return error.code, error.read()
+
+    return await asyncio.to_thread(get)
 
 
 class Somebody:

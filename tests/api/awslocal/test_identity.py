@@ -16,7 +16,7 @@ from botocore.config import Config
 from botocore.exceptions import ClientError
 from tests.support.apiserver import api_server
 from tests.support.aws import SPEC, RunningBox, running_box
-from tests.support.iam import IAM, Somebody, code_of, policy
+from tests.support.iam import IAM, Somebody, code_of, fetch, policy
 from tests.support.requests import send
 
 from navarch.apiserver.config import ApiServerConfig
@@ -50,18 +50,6 @@ class Later(RealWorld):
 
     def now(self) -> float:
         return time.time() + self.ahead
-
-
-async def fetch(url: str | urllib.request.Request) -> tuple[int, bytes]:
-    def get() -> tuple[int, bytes]:
-        try:
-            with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(url, timeout=60) as answer:
-                return answer.status, answer.read()
-        except urllib.error.HTTPError as error:
-            with error:
-                return error.code, error.read()
-
-    return await asyncio.to_thread(get)
 
 
 class Scene:

@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
+import urllib.request
 from collections.abc import AsyncIterator
 from typing import Any
 
 import pytest
 from tests.support.aws import RunningBox, running_box
-from tests.support.iam import IAM, Somebody, code_of, policy
+from tests.support.iam import IAM, Somebody, code_of, fetch, policy
 
+from navarch.awslocal.ecr.registry import Registry
 from navarch.awslocal.identity.gate import Gate
 from navarch.awslocal.identity.issuers import Issuers
 from navarch.awslocal.interface import ACCOUNT
@@ -19,7 +21,7 @@ EVERYTHING = {"Action": "*", "Resource": "*"}
 
 @pytest.fixture
 async def box() -> AsyncIterator[RunningBox]:
-    async with running_box(parts=(Gate, Issuers)) as box:
+    async with running_box(parts=(Gate, Issuers, Registry)) as box:
         yield box
 
 
@@ -61,6 +63,9 @@ async def test_policies_of_resources_deny_and_allow(box: RunningBox) -> None:
     for service, operation, params in calls:
         found = [(await code_of(each.call(service, operation, **params)))[:12] for each in people]
         assert found == ["AccessDenied", "", "AccessDenied"], service
+    token = (await people[0].call("ecr", "get_authorization_token"))["authorizationData"][0]["authorizationToken"]
+    pull = urllib.request.Request(f"{box.endpoint}/v2/one/tags/list", headers={"Authorization": f"Basic {token}"})
+    assert (await fetch(pull))[0] == 403
     by_filter = people[0].call("secretsmanager", "batch_get_secret_value", Filters=[{"Key": "name", "Values": ["o"]}])
     assert await code_of(by_filter) == "AccessDeniedException"
     assert await code_of(people[0].call("s3", "list_objects_v2", Bucket="one")) == ""

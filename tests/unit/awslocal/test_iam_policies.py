@@ -102,6 +102,14 @@ def test_wildcards(pattern: str, text: str) -> None:
             ["BatchWriteItem table/a", "BatchWriteItem table/b"],
         ),
         ("dynamodb TransactWriteItems", {"TransactItems": [{"Delete": {"TableName": "t"}}]}, ["DeleteItem table/t"]),
+        ("dynamodb ImportTable", {}, ["ImportTable None", "GetObject None"]),
+        (
+            "secretsmanager RotateSecret",
+            {"SecretId": "s", "RotationLambdaARN": "f"},
+            ["RotateSecret secret:s-XXXXXX", "RotateSecret None"],
+        ),
+        ("s3 PutObject", {"Bucket": "b", "Key": "k", "ACL": "private"}, ["PutObject b/k", "PutObjectAcl b/k"]),
+        ("sqs SendMessage", {"QueueUrl": "a/q"}, ["SendMessage a/q"]),
         ("dynamodb PutItem", {}, ["PutItem None"]),
         (
             "s3 CopyObject",

@@ -165,6 +165,8 @@ def _dynamodb(asked: Asked) -> Iterator[Need]:
         yield from (asked.on(table(name)) for name in params["RequestItems"])
     elif asked.operation in ("DescribeEndpoints", "DescribeLimits"):
         yield asked.on("*")
+    elif asked.operation in ("ImportTable", "ExportTableToPointInTime"):  # S3 is used with the caller's rights
+        yield from (asked.on(None), Need("s3:GetObject" if asked.operation == "ImportTable" else "s3:PutObject", None))
     elif asked.operation == "ListTables":
         yield asked.on(table("*"))
     else:
