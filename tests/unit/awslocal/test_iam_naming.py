@@ -26,7 +26,8 @@ def found(kind: str, name: str) -> str | None:
 
 @pytest.mark.parametrize("service", sorted(RULES.keys() - {"ssm"}))
 def test_no_parameter_names_a_resource_unseen(service: str) -> None:
-    model, unseen, tried = get_service_model(service), list[str](), 0
+    model: Any = get_service_model(service)
+    unseen, tried = list[str](), 0
     for operation in model.operation_names:
         shape: Any = model.operation_model(operation).input_shape
         paths = list(naming.naming(shape))
