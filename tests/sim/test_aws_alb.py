@@ -16,7 +16,7 @@ from navarch.api.objects import condition_of
 from navarch.api.well_known import SERVICE_NAME
 from navarch.apiserver.server import ApiServer
 from navarch.client.informer import InformerFactory
-from navarch.client.resources import ENDPOINT_SLICES, GATEWAYS, HTTP_ROUTES, INGRESSES, NODES, SERVICES
+from navarch.client.resources import ENDPOINT_SLICES, GATEWAYS, HTTP_ROUTES, INGRESS_CLASSES, INGRESSES, NODES, SERVICES
 from navarch.cloud.aws import policy
 from navarch.cloud.aws.alb.annotations import PREFIX
 from navarch.cloud.aws.alb.controller import RECHECK_SECONDS
@@ -186,6 +186,38 @@ async def _a_group_lives(scene: Scene) -> None:
 
 def test_a_group_shares_a_load_balancer_which_is_found_when_it_is_orphaned() -> None:
     play(_a_group_lives)
+
+
+async def _manifests_of_eks_are_applied(scene: Scene) -> None:
+    client = scene.client
+    await client.patch(INGRESS_CLASSES, "alb", {"spec": {"controller": "ingress.k8s.aws/alb"}})
+    await client.create(
+        INGRESS_CLASSES, {"metadata": {"name": "auto"}, "spec": {"controller": "eks.amazonaws.com/alb"}}
+    )
+    own = (await scene.hand.call("ec2", "create_security_group", GroupName="own", Description="own"))["GroupId"]
+    shop = ingress(
+        "shop", "/", security_groups=own, manage_backend_security_group_rules="true", target_node_labels="a=b"
+    )
+    shop["spec"]["ingressClassName"] = "auto"
+    await client.patch(
+        SERVICES, "web", {"metadata": {"annotations": notes(scheme="internal", success_codes="204")}}, NS
+    )
+    async with scene.controllers():
+        await client.create(INGRESSES, shop, NS)
+        await scene.writes()
+        made = await everything(scene.hand)
+        assert [each["FromPort"] for each in made["openings"]] == [8080]
+        assert not any(each["IpPermissions"] for each in made["security groups"])
+        (said,) = told(scene.server, "AnnotationsNotTaken")
+        assert said.endswith(f": {PREFIX}target-node-labels, {PREFIX}scheme of Service web")
+        parameters = {"apiGroup": "eks.amazonaws.com", "kind": "IngressClassParams", "name": "auto"}
+        await client.patch(INGRESS_CLASSES, "auto", {"spec": {"parameters": parameters}})
+        assert await scene.writes() == []
+        assert "has parameters" in told(scene.server, "FailedBuildModel")[0]
+
+
+def test_manifests_of_eks_work_or_are_told_what_does_not() -> None:
+    play(_manifests_of_eks_are_applied)
 
 
 async def _a_gateway_lives(scene: Scene) -> None:

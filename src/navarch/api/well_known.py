@@ -46,6 +46,8 @@ LOCAL_PROVISIONER, VOLUME_NODE = "navarch.io/local", "navarch.io/node"
 
 ALB_CLASS, ALB_CONTROLLER = "alb", "navarch.io/alb"
 """The classes of a cluster on AWS that become Application Load Balancers, and their controller."""
+ALB_INGRESS_CONTROLLERS = ("ingress.k8s.aws/alb", "eks.amazonaws.com/alb", ALB_CONTROLLER)
+"""IngressClasses of these are served. `alb` has the first: manifests bring that class along, and a controller cannot be changed."""
 INGRESS_CLASS, INGRESS_CONTROLLER = "navarch", "navarch.io/ingress"
 """The name of our IngressClass and GatewayClass, and that of their controller."""
 ENVOY_IMAGE = "navarch.local/envoy:installed"

@@ -7,7 +7,7 @@ from collections.abc import Iterator, Sequence
 from functools import cache, cached_property
 from typing import NamedTuple
 
-from navarch.api.well_known import ALB_CONTROLLER
+from navarch.api.well_known import ALB_CONTROLLER, ALB_INGRESS_CONTROLLERS
 from navarch.client import ingress_classes as classes
 from navarch.client.interface import Resource
 from navarch.client.resources import CONFIG_MAPS, GATEWAYS, INGRESS_CLASSES, INGRESSES, SECRETS
@@ -136,7 +136,7 @@ def ingress_classes(caches: FactCaches, host: str) -> Iterator[Entrance | Findin
 
 def _is_on_alb(ingress: Obj, caches: FactCaches) -> bool:
     name = classes.class_name(ingress) or classes.default_class(caches[INGRESS_CLASSES].list())
-    return get(caches[INGRESS_CLASSES].get("", name) or {}, "spec", "controller") == ALB_CONTROLLER
+    return get(caches[INGRESS_CLASSES].get("", name) or {}, "spec", "controller") in ALB_INGRESS_CONTROLLERS
 
 
 def on_albs(caches: FactCaches) -> Iterator[OnAlb]:

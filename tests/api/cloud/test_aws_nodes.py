@@ -48,6 +48,7 @@ async def test_a_node_follows_its_instance_and_its_route_follows_the_node() -> N
             await until("it is initialized", lambda: not has_taint(seen(), UNINITIALIZED))
             assert seen()["spec"]["providerID"] == f"aws:///{zone}/{own}"
             assert seen()["metadata"]["labels"].items() >= {ZONE: zone, REGION: "us-east-1"}.items()
+            assert seen()["metadata"]["labels"]["topology.k8s.aws/zone-id"].startswith("use1-az")
             assert node_addresses(seen(), "InternalDNS") == [instance["PrivateDnsName"]]
             await until("it has its route", lambda: routes({**theirs, "10.244.1.0/24": own}))
             check = await api.call("ec2", "describe_instance_attribute", InstanceId=own, Attribute="sourceDestCheck")

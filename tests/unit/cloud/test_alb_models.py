@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 import random
-from typing import Any
+from typing import Any, cast
 
 import orjson
 import pytest
 
 from navarch.cloud.aws.alb.annotations import PREFIX
-from navarch.cloud.aws.alb.ingresses import NO_SERVICE, balancer_for
+from navarch.cloud.aws.alb.ingresses import NO_SERVICE, balancer_for, not_taken
 from navarch.cloud.aws.alb.model import Balancer, Condition, Forward, Redirect, Respond
 from navarch.cloud.aws.balancers import rules
 from navarch.cloud.aws.balancers.shape import ListenerRule
@@ -81,6 +81,7 @@ def test_annotations_give_actions_and_conditions() -> None:
         ([ingress({"tags": "navarch.io/alb=x"})], "is reserved"),
         ([ingress({}, port={"number": 81})], "has no TCP port 81"),
         ([ingress({}, path="/*")], "has a wildcard"),
+        ([acting({"type": "forward", "targetGroupARN": "arn:1"})], "no target groups of your own"),
         ([acting({"type": "forward"})], "actions.x: a field is missing"),
         ([ingress({"scheme": "internal"}), ingress({"scheme": "internet-facing"})], "disagree on scheme"),
     ],
@@ -88,6 +89,14 @@ def test_annotations_give_actions_and_conditions() -> None:
 def test_what_is_wrong_is_named(ingresses: list[Obj], why: str) -> None:
     with pytest.raises(ValueError, match=why):
         made(*ingresses)
+
+
+def test_what_has_no_effect_is_named() -> None:
+    fixed = {"type": "fixed-response", "fixedResponseConfig": {"statusCode": "503"}}
+    taken = {"security-groups": "sg-1", "healthcheck-path": "/up", "auth-type": "none", "conditions.x": []}
+    idle = {"actions.y": fixed, "inbound-cidrs": "10.0.0.0/8", "shield-advanced-protection": "true", "ssl-policy": "p"}
+    given, services = acting(fixed, **taken, **idle), cast(Any, Services())
+    assert not_taken(given, made(given), services) == tuple(PREFIX + name for name in idle)
 
 
 def test_rules_keep_their_order_and_never_take_a_priority_that_is_in_use() -> None:

@@ -76,6 +76,7 @@ def test_kind_scheme_and_targets(notes: dict[str, str], spec: Obj, kind: str, sc
         ({"eip-allocations": "a,b"}, {}, "one for each of 1 subnets"),
         ({"additional-resource-tags": f"{tags.CLUSTER_UID}=3"}, {}, "may not set"),
         ({}, {"loadBalancerSourceRanges": ["all"]}, "source ranges"),
+        ({"type": "classic", "ssl-cert": "arn:1,arn:2"}, {}, "takes one"),
         ({}, {"loadBalancerIP": "192.0.2.1"}, "no chosen address"),
         ({}, {"ports": [port(80, "SCTP")]}, "no SCTP"),
         ({}, {"ports": [port(80, nodePort=0)]}, "has no node port"),
@@ -86,6 +87,28 @@ def test_kind_scheme_and_targets(notes: dict[str, str], spec: Obj, kind: str, sc
 def test_what_cannot_be_is_refused_with_its_reason(notes: dict[str, str], spec: Obj, why: str) -> None:
     with pytest.raises(InvalidError, match=why):
         shape(notes, **spec)
+
+
+@pytest.mark.parametrize(
+    ("notes", "spec", "told"),
+    [
+        ({"backend-protocol": "http", "ssl-cert": "arn:1"}, {}, "backend-protocol (only the type classic speaks HTTP"),
+        ({"connection-idle-timeout": "9"}, {}, "connection-idle-timeout (it needs the type classic)"),
+        ({"ssl-ports": "80"}, {}, "ssl-ports (no port has TLS)"),
+        ({"type": "classic", "backend-protocol": "https"}, {}, "backend-protocol (no port has TLS)"),
+        ({"healthcheck-path": "/up"}, {}, "healthcheck-path (the health check is not by HTTP)"),
+        ({"security-groups": "sg-1"}, {"loadBalancerSourceRanges": ["10.0.0.0/8"]}, "SourceRanges (the named security"),
+    ],
+)
+def test_what_has_no_effect_is_told_with_its_reason(notes: dict[str, str], spec: Obj, told: str) -> None:
+    metadata = {"annotations": {PREFIX + name: value for name, value in notes.items()}}
+    (said,) = wanted({"metadata": metadata, "spec": {"ports": [port(80)], **spec}}, OWNER, AROUND).not_taken
+    assert told in said
+
+
+def test_a_tag_needs_no_value() -> None:
+    made = shape({"additional-resource-tags": "a=1,b=,c"})
+    assert made.balancer and made.balancer.tags.items() >= {"a": "1", "b": "", "c": ""}.items()
 
 
 def test_listeners_rules_and_openings() -> None:

@@ -24,9 +24,9 @@ def instance_id(node: Obj) -> str:
     return last if provider_id.startswith(("aws://", "i-")) and last.startswith("i-") else ""
 
 
-def as_instance(found: Obj, node: Obj, region: str) -> Instance:
+def as_instance(found: Obj, node: Obj, region: str, zone_id: str) -> Instance:
     """A node's internal addresses stay those that its kubelet names: the pod network is built on them."""
-    zone, zone_id = found["Placement"]["AvailabilityZone"], found["Placement"].get("AvailabilityZoneId")
+    zone = found["Placement"]["AvailabilityZone"]
     addresses = [
         *(("InternalIP", ip) for ip in node_addresses(node, "InternalIP") or [found.get("PrivateIpAddress")]),
         ("ExternalIP", found.get("PublicIpAddress")),
@@ -56,16 +56,17 @@ class Ec2Instances:
     def __init__(self, api: AwsApi) -> None:
         self._api = api
         self._described: dict[str, Obj] = {}
+        self._zone_ids: dict[str, str] = {}
 
     async def get(self, node: Obj) -> Instance | None:
         """Only an instance that was known by its ID can be gone for certain."""
         region, provider_id = self._api.spec.region, node["spec"].get("providerID")
         if not provider_id:
-            return as_instance(await self._search(node), node, region)
+            return await self._instance(await self._search(node), node)
         if not (wanted := instance_id(node)):
             raise OSError(f"its provider ID {provider_id} names no instance of EC2")
         if found := await self._describe("instance-id", [wanted]):
-            return as_instance(found[0], node, region)
+            return await self._instance(found[0], node)
         zone = provider_id.removeprefix("aws://").strip("/").rpartition("/")[0]
         if zone and not zone.startswith(region):
             raise OSError(f"its instance is in {zone}, but the cluster's region is {region}")
@@ -83,6 +84,14 @@ class Ec2Instances:
     def forget(self) -> None:
         """What it remembers has proved to be out of date."""
         self._described.clear()
+
+    async def _instance(self, found: Obj, node: Obj) -> Instance:
+        """The zones are listed where an instance does not come with its zone's ID."""
+        zone, zone_id = found["Placement"]["AvailabilityZone"], found["Placement"].get("AvailabilityZoneId")
+        if not zone_id and zone not in self._zone_ids:
+            zones = (await self._api.call("ec2", "describe_availability_zones")).get("AvailabilityZones", ())
+            self._zone_ids |= {zone: ""} | {each["ZoneName"]: each["ZoneId"] for each in zones}
+        return as_instance(found, node, self._api.spec.region, zone_id or self._zone_ids[zone])
 
     async def _search(self, node: Obj) -> Obj:
         name, ips, spec = node["metadata"]["name"], node_addresses(node, "InternalIP"), self._api.spec

@@ -10,7 +10,7 @@ def _actions(service: str, names: str) -> tuple[str, ...]:
 
 
 ACTIONS: dict[str, tuple[str, ...]] = {
-    "Nodes": _actions("ec2", "DescribeInstances"),
+    "Nodes": _actions("ec2", "DescribeInstances DescribeAvailabilityZones"),
     "Routes": _actions(
         "ec2", "DescribeRouteTables CreateRoute ReplaceRoute DeleteRoute CreateTags ModifyInstanceAttribute"
     ),

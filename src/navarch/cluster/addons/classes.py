@@ -5,7 +5,7 @@ from __future__ import annotations
 import logging
 
 from navarch.api.objects import annotations_of
-from navarch.api.well_known import ALB_CLASS, ALB_CONTROLLER, INGRESS_CLASS, INGRESS_CONTROLLER
+from navarch.api.well_known import ALB_CLASS, ALB_CONTROLLER, ALB_INGRESS_CONTROLLERS, INGRESS_CLASS, INGRESS_CONTROLLER
 from navarch.client.interface import Client, Resource
 from navarch.client.resources import CLUSTER_ROLES, GATEWAY_CLASSES, INGRESS_CLASSES
 from navarch.cluster.addons.objects import INGRESS
@@ -30,7 +30,7 @@ async def give_ingress_class(api: Client) -> None:
 
 async def give_alb_classes(api: Client, world: World) -> None:
     """Gives a cluster on AWS the classes `alb`."""
-    ingress_class = {"metadata": {"name": ALB_CLASS}, "spec": {"controller": ALB_CONTROLLER}}
+    ingress_class = {"metadata": {"name": ALB_CLASS}, "spec": {"controller": ALB_INGRESS_CONTROLLERS[0]}}
     await _keep_trying(api, INGRESS_CLASSES, ingress_class, world)
     await give_gateway_class(api, world, ALB_CLASS, ALB_CONTROLLER)
 

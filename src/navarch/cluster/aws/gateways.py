@@ -177,7 +177,9 @@ class Gateways(Dependent):
         try:
             if made.refused:
                 raise ValueError(made.refused.message)
-            return asked._replace(balancer=balancer_for(gateway, made.listeners, caches))
+            balancer = balancer_for(gateway, made.listeners, caches)
+            not_taken = annotations.not_taken(_annotated(gateway), balancer, caches[SERVICES])
+            return asked._replace(balancer=balancer, not_taken=[not_taken])
         except ValueError as error:
             return asked._replace(problem=str(error))
 

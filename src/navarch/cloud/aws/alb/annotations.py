@@ -4,17 +4,19 @@ from __future__ import annotations
 
 import ipaddress
 import re
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from typing import Any, TypeVar
 
 import orjson
 
 from navarch.api.objects import annotations_of
 from navarch.cloud.aws.alb.model import Backend, Balancer
+from navarch.controlloop.plan import Lister
 from navarch.machinery.types import Obj, key_of
 
 T = TypeVar("T")
 PREFIX = "alb.ingress.kubernetes.io/"
+_OF_NGINX = "nginx.ingress.kubernetes.io/"
 DEFAULT_POLICY = "ELBSecurityPolicy-2016-08"
 _GUARDS = ("auth-type", "wafv2-acl-arn", "wafv2-acl-name", "waf-acl-id", "web-acl-id", "mutual-authentication")
 _UNSUPPORTED = (*_GUARDS, "security-group-prefix-lists", "jwt-validation", "transforms", "use-regex-path-match")
@@ -26,6 +28,14 @@ _HEALTH = (
     ("UnhealthyThresholdCount", "unhealthy-threshold-count", 2, 2, 10),
 )
 """AWS's name, the annotation, its default, and its range."""
+OF_BACKENDS = frozenset(name for _, name, *_ in _HEALTH) | {
+    *("target-type", "backend-protocol", "backend-protocol-version", "target-group-attributes", "success-codes"),
+    *("healthcheck-protocol", "healthcheck-path", "healthcheck-port"),
+}
+OF_BALANCERS = frozenset(_UNSUPPORTED) | {
+    *("load-balancer-name", "scheme", "subnets", "ip-address-type", "load-balancer-attributes", "tags"),
+    *("security-groups", "manage-backend-security-group-rules", "inbound-cidrs", "certificate-arn", "ssl-policy"),
+}
 
 
 class Annotations:
@@ -133,14 +143,31 @@ def balancer_of(members: Sequence[Annotations]) -> Balancer:
     for each in members:
         each.check_supported()
     name = r"[a-zA-Z0-9]([a-zA-Z0-9-]{0,30}[a-zA-Z0-9])?"
+    manage = "manage-backend-security-group-rules"
     return Balancer(
         name=agreed("its name", [each.text("load-balancer-name", name, "a name for it") for each in members], ""),
         scheme=agreed("scheme", [each.choice("scheme", "internal", "internet-facing") for each in members], "internal"),
         subnets=agreed("subnets", [tuple(sorted(each.read("subnets", items, ()))) for each in members], ()),
         security_groups=agreed("security-groups", [each.read("security-groups", _groups, ()) for each in members], ()),
+        opens_nodes=agreed(manage, [each.choice(manage, "true", "false") for each in members], "") == "true",
         attributes=_merged("the attribute", [each.read("load-balancer-attributes", _pairs, {}) for each in members]),
         tags=_merged("the tag", [each.read("tags", _tags, {}) for each in members]),
     )
+
+
+def not_taken(owner: Obj, balancer: Balancer, services: Lister, also_taken: Collection[str] = ()) -> tuple[str, ...]:
+    """Returns the annotations of an Ingress or a Gateway, and of its Services, that have no effect."""
+    taken = {*OF_BALANCERS, *OF_BACKENDS, *also_taken}
+    if balancer.security_groups:
+        taken -= {"inbound-cidrs"}
+    if not any(each.certificates for each in balancer.listeners):
+        taken -= {"certificate-arn", "ssl-policy"}
+    found = [PREFIX + name for name in sorted(Annotations(owner).values.keys() - taken)]
+    found += sorted(name for name in annotations_of(owner) if name.startswith(_OF_NGINX))
+    for key in sorted({each.service for each in balancer.backends if each.owner == key_of(owner)}):
+        names = Annotations(services.get(*key) or {"metadata": {}}).values.keys() - OF_BACKENDS
+        found += [f"{PREFIX}{name} of Service {key.name}" for name in sorted(names)]
+    return tuple(found)
 
 
 def backend_of(owner: Obj, service: Obj, port: Obj, version: str = "HTTP1") -> Backend:

@@ -16,6 +16,7 @@ from navarch.client.interface import Resource
 from navarch.client.resources import ENDPOINT_SLICES, NAMESPACES, NODES
 from navarch.cloud.aws.alb.model import Backend, Balancer, Target, Wanted
 from navarch.cloud.aws.alb.stack import Stacks
+from navarch.cloud.aws.balancers.annotations import warning_of
 from navarch.cloud.aws.controllers import Context
 from navarch.cloud.aws.instances import instance_id
 from navarch.cloud.balanced import takes_traffic
@@ -39,6 +40,8 @@ class Asked(NamedTuple):
     balancer: Balancer | None = None
     problem: str = ""
     """Why members have no `balancer`."""
+    not_taken: Sequence[Sequence[str]] = ()
+    """For each member, its annotations that have no effect on `balancer`."""
     detail: Any = None
     """For the front itself."""
 
@@ -201,7 +204,7 @@ def _events(observed: Observed) -> list[Action]:
     """Tells of each change once, and of a problem again before its event expires."""
     asked = observed.asked
     period = observed.moment // (3 * RECHECK_SECONDS) if asked.problem else 0
-    what = (asked.balancer, asked.problem, period, *map(uid_of, asked.members))
+    what = (asked.balancer, asked.problem, asked.not_taken, period, *map(uid_of, asked.members))
     if what == observed.told:
         return []
     message = f"Failed build model due to {asked.problem}"[:1024]
@@ -211,6 +214,10 @@ def _events(observed: Observed) -> list[Action]:
         else RecordEvent(each, "Normal", "SuccessfullyReconciled", "Successfully reconciled")
         for each in asked.members
     ]
+    for each, names in zip(asked.members, asked.not_taken, strict=False):
+        if names:
+            reason, message = warning_of(names)
+            events.append(RecordEvent(each, "Warning", reason, message))
     return [*events, Run("told", (observed.key, what))]
 
 

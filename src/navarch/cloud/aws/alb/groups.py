@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 
 from navarch.api.objects import annotations_of, is_deleting
-from navarch.api.well_known import ALB_CONTROLLER
+from navarch.api.well_known import ALB_INGRESS_CONTROLLERS
 from navarch.client.ingress_classes import class_name, default_class
 from navarch.client.resources import INGRESS_CLASSES, INGRESSES, SERVICES
 from navarch.cloud.aws.alb.annotations import PREFIX
 from navarch.cloud.aws.alb.controller import FINALIZER, Asked, finalizers_of
-from navarch.cloud.aws.alb.ingresses import balancer_for
+from navarch.cloud.aws.alb.ingresses import balancer_for, not_taken
 from navarch.controlloop.plan import Action, Caches, Patch, Watch
 from navarch.machinery.names import dns1123_subdomain
 from navarch.machinery.trees import get
@@ -41,7 +41,13 @@ class IngressGroups:
         try:
             if key.namespace and any(GROUP in annotations_of(each) for each in members):
                 raise ValueError(f"{GROUP}: it must be a name in lower case, of at most 63 characters")
-            return asked._replace(balancer=balancer_for(members, caches[SERVICES])) if members else asked
+            if not members:
+                return asked
+            for each in members:
+                if get(_class_of(each, caches) or {}, "spec", "parameters", default=None):
+                    raise ValueError(f"the class of Ingress {key_of(each)} has parameters; say the same in annotations")
+            made = balancer_for(members, caches[SERVICES])
+            return asked._replace(balancer=made, not_taken=[not_taken(e, made, caches[SERVICES]) for e in members])
         except ValueError as error:
             return asked._replace(problem=str(error))
 
@@ -69,10 +75,14 @@ def _set_addresses(ingress: Obj, addresses: list[Obj]) -> Patch:
     return Patch(INGRESSES, key_of(ingress), patch, subresource="status")
 
 
+def _class_of(ingress: Obj, caches: Caches) -> Obj | None:
+    return caches[INGRESS_CLASSES].get("", class_name(ingress) or default_class(caches[INGRESS_CLASSES].list()))
+
+
 def _is_ours(ingress: Obj, caches: Caches) -> bool:
     """An Ingress whose class is missing stays with whoever has it: a class that is replaced costs no load balancer."""
-    found = caches[INGRESS_CLASSES].get("", class_name(ingress) or default_class(caches[INGRESS_CLASSES].list()))
-    ours = found["spec"].get("controller") == ALB_CONTROLLER if found else bool(_held(ingress))
+    found = _class_of(ingress, caches)
+    ours = found["spec"].get("controller") in ALB_INGRESS_CONTROLLERS if found else bool(_held(ingress))
     return ours and not is_deleting(ingress)
 
 

@@ -68,6 +68,18 @@ def balancer_for(ingresses: Sequence[Obj], services: Lister) -> Balancer:
     return check_size(replace(read.balancer_of([each.said for each in members]), listeners=listeners))
 
 
+def not_taken(ingress: Obj, balancer: Balancer, services: Lister) -> tuple[str, ...]:
+    """Returns the annotations that have no effect. Actions and conditions have one where a backend names them."""
+    spec, taken = ingress["spec"], {"group.name", "group.order", "listen-ports", "ssl-redirect"}
+    paths = [path for rule in spec.get("rules") or () for path in get(rule, "http", "paths", default=())]
+    named = [get(each, "backend", "service", default={}) for each in paths]
+    taken.update(f"conditions.{each.get('name')}" for each in named)
+    for each in (*named, get(spec, "defaultBackend", "service", default={})):
+        if get(each, "port", "name", default="") == "use-annotation":
+            taken.add(f"actions.{each['name']}")
+    return read.not_taken(ingress, balancer, services, taken)
+
+
 def _listener(port: int, members: Sequence[Member], redirect: int) -> Listener:
     sources = agreed("inbound-cidrs", [tuple(sorted(each.sources)) for each in members], ("0.0.0.0/0",))
     plain = Listener(
@@ -160,7 +172,10 @@ class _Reading:
             return Respond(
                 int(status), str(_field(config, "messageBody", "")), str(_field(config, "contentType", "text/plain"))
             )
-        config, weights = _field(action, "forwardConfig"), dict[Backend, int]()
+        config, weights = _field(action, "forwardConfig", {}), dict[Backend, int]()
+        for each in (action, *_field(config, "targetGroups", ())):
+            if _field(each, "targetGroupARN", "") or _field(each, "targetGroupName", ""):
+                raise ValueError("only Services can be backends, and no target groups of your own")
         for each in _field(config, "targetGroups"):
             if found := self._backend(_field(each, "serviceName"), _field(each, "servicePort")):
                 weights[found] = weights.get(found, 0) + read.number(_field(each, "weight", 1), 0, 999)

@@ -93,6 +93,8 @@ class Balancer:
     subnets: tuple[str, ...] = ()
     security_groups: tuple[str, ...] = ()
     """Where there are none, it gets one of its own, which the nodes let in."""
+    opens_nodes: bool = False
+    """The nodes let it in although it has `security_groups`."""
     attributes: Mapping[str, str] = field(default_factory=dict[str, str])
     tags: Mapping[str, str] = field(default_factory=dict[str, str])
 

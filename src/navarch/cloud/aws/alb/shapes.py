@@ -54,9 +54,10 @@ def shape_of(wanted: model.Wanted, owner: Owner, around: Surroundings) -> Shape:
         attributes=asked.attributes,
         listeners={each.port: _listener(each, names) for each in asked.listeners},
     )
-    if asked.security_groups:
+    if asked.security_groups and not asked.opens_nodes:
         return Shape(vpc=around.vpc, rules=frozenset(), groups=groups, balancer=balancer)
-    inbound = (security_groups.Rule("tcp", e.port, e.port, source) for e in asked.listeners for source in e.sources)
+    guarded = () if asked.security_groups else asked.listeners
+    inbound = (security_groups.Rule("tcp", each.port, each.port, source) for each in guarded for source in each.sources)
     ports = {port for each in wanted.targets.values() for _, port in each}
     ports.update(int(port) for each in groups.values() if (port := each.health["HealthCheckPort"]).isdecimal())
     openings = frozenset(Opening(each, "tcp", min(ports), max(ports)) for each in around.node_groups if ports)

@@ -5,6 +5,8 @@ Source: the AWS Load Balancer Controller's "Service annotations", and cloud-prov
 
 from __future__ import annotations
 
+from collections.abc import Iterable
+
 from navarch.api import objects
 from navarch.machinery.types import Obj
 
@@ -20,6 +22,11 @@ def invalid(name: str, why: str) -> InvalidError:
     return InvalidError(f"the annotation {PREFIX}{name} {why}")
 
 
+def warning_of(not_taken: Iterable[str]) -> tuple[str, str]:
+    """Returns the reason and the message of the event."""
+    return "AnnotationsNotTaken", f"These have no effect on this load balancer: {', '.join(not_taken)}"[:1024]
+
+
 class Annotations:
     """Names come without the prefix. Every method raises InvalidError."""
 
@@ -27,9 +34,15 @@ class Annotations:
         given = objects.annotations_of(service).items()
         self._values = {key.removeprefix(PREFIX): value.strip() for key, value in given if key.startswith(PREFIX)}
         self._asked: set[str] = set()
+        self._idle: dict[str, str] = {}
 
     def not_taken(self) -> list[str]:
-        return [PREFIX + name for name in sorted(self._values.keys() - self._asked)]
+        names = sorted(self._values.keys() - (self._asked - self._idle.keys()))
+        return [f"{PREFIX}{name} ({self._idle[name]})" if name in self._idle else PREFIX + name for name in names]
+
+    def idle(self, why: str, *names: str) -> None:
+        """Notes that these have no effect, whether they are read or not."""
+        self._idle.update(dict.fromkeys(names, why))
 
     def text(self, name: str, default: str = "") -> str:
         self._asked.add(name)
@@ -59,9 +72,9 @@ class Annotations:
     def words(self, name: str) -> list[str]:
         return [word for each in self.text(name).split(",") if (word := each.strip())]
 
-    def pairs(self, name: str) -> dict[str, str]:
+    def pairs(self, name: str, *, bare_keys: bool = False) -> dict[str, str]:
         parts = [word.partition("=") for word in self.words(name)]
-        if broken := [key for key, sign, _ in parts if not (key and sign)]:
+        if broken := [key for key, sign, _ in parts if not (key and (sign or bare_keys))]:
             raise invalid(name, f'has "{broken[0]}" in place of key=value')
         return {key.strip(): value.strip() for key, _, value in parts}
 

@@ -15,7 +15,7 @@ from navarch.client.resources import NAMESPACES
 from navarch.cloud.aws import tags
 from navarch.cloud.aws.api import THROTTLED, AwsApi, AwsError
 from navarch.cloud.aws.balancers import reading
-from navarch.cloud.aws.balancers.annotations import InvalidError
+from navarch.cloud.aws.balancers.annotations import InvalidError, warning_of
 from navarch.cloud.aws.balancers.changes import changes
 from navarch.cloud.aws.balancers.rules import with_priorities
 from navarch.cloud.aws.balancers.shape import BALANCER, HOSTNAME, SECURITY_GROUP, Call, Found, Owner, Shape, resolved
@@ -115,9 +115,7 @@ class Keeper:
         ids, done = await self.become(owner, key, shape, is_new=is_new)
         warnings: list[tuple[str, str]] = []
         if not_taken:
-            warnings.append(
-                ("AnnotationsNotTaken", f"These have no effect on this load balancer: {', '.join(not_taken)}")
-            )
+            warnings.append(warning_of(not_taken))
         if done and before and before.found.shape == shape:
             warnings.append(("LoadBalancerRestored", f"It was changed in AWS, and is put right by {', '.join(done)}"))
         recheck = RECHECK_SECONDS if len(around.instances) < len(instances) else None  # some are stopped

@@ -35,6 +35,12 @@ SSL_POLICY = "ELBSecurityPolicy-2016-08"
 ALPN = ("HTTP1Only", "HTTP2Only", "HTTP2Optional", "HTTP2Preferred", "None")
 TRAFFIC_PORT = "traffic-port"
 PROXY_HEALTH_PORT = 10256
+ONLY_CLASSIC = (
+    "connection-idle-timeout",
+    "connection-draining-enabled",
+    "connection-draining-timeout",
+    "access-log-emit-interval",
+)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -77,7 +83,28 @@ def wanted(service: Obj, owner: Owner, around: Surroundings) -> Wanted:
     opens = notes.flag("manage-backend-security-group-rules")
     openings = _openings(reached, around) if (not own_groups if opens is None else opens) else frozenset[Opening]()
     rules = frozenset[Rule]() if own_groups else _rules(service, notes, shape.balancer)
-    return Wanted(replace(shape, vpc=around.vpc, rules=rules, openings=openings), notes.not_taken())
+    return Wanted(replace(shape, vpc=around.vpc, rules=rules, openings=openings), _not_taken(service, notes, shape))
+
+
+def _not_taken(service: Obj, notes: Annotations, shape: Shape) -> list[str]:
+    """Returns what was never read, and what the rest of the Service leaves without effect."""
+    assert shape.balancer
+    spec, backend = service["spec"], notes.text("backend-protocol").lower()
+    if not any(each.certificates for each in shape.balancer.listeners.values()):
+        encrypting = ["backend-protocol"] if backend in ("ssl", "https") else []
+        notes.idle("no port has TLS", "ssl-cert", "ssl-ports", "ssl-negotiation-policy", "alpn-policy", *encrypting)
+    if shape.balancer.kind == NETWORK:
+        notes.idle("it needs the type classic", *ONLY_CLASSIC)
+        if backend == "http":
+            notes.idle("only the type classic speaks HTTP, and adds X-Forwarded-For", "backend-protocol")
+    checks = (each.health["HealthCheckProtocol"] for each in shape.groups.values())
+    if not any(each.startswith("HTTP") for each in (*checks, shape.balancer.health.get("Target", ""))):
+        notes.idle("the health check is not by HTTP", "healthcheck-path", "healthcheck-success-codes")
+    ranges = ["spec.loadBalancerSourceRanges"] if spec.get("loadBalancerSourceRanges") else []
+    ranges += [SOURCE_RANGES] if SOURCE_RANGES in objects.annotations_of(service) else []
+    if notes.words("security-groups"):
+        return [*notes.not_taken(), *(f"{each} (the named security groups say who may come)" for each in ranges)]
+    return [*notes.not_taken(), *(f"{each} (the spec has ranges)" for each in ranges[1:])]
 
 
 def _balancer(service: Obj, style: str, notes: Annotations, owner: Owner, around: Surroundings) -> Balancer:
@@ -88,7 +115,7 @@ def _balancer(service: Obj, style: str, notes: Annotations, owner: Owner, around
     scheme = notes.choice("scheme", "internal", "internet-facing") or ("internal" if internal else "internet-facing")
     if not NAME.fullmatch(name := notes.text("name", owner.name)):
         raise invalid("name", "must be up to 32 letters, digits and inner hyphens, and not begin with internal-")
-    more_tags = notes.pairs("additional-resource-tags")
+    more_tags = notes.pairs("additional-resource-tags", bare_keys=True)
     if taken := sorted(key for key in more_tags if key in owner.tags or key.startswith("aws:")):
         raise invalid("additional-resource-tags", f"may not set {taken[0]}")
     groups = {SECURITY_GROUP}
@@ -316,7 +343,8 @@ def _classic(
         raise InvalidError("a classic load balancer carries only TCP")
     backend = notes.choice("backend-protocol", "TCP", "SSL", "HTTP", "HTTPS", default="TCP")
     for port in ports:
-        certificates = _certificates(service, notes, port)[:1]
+        if len(certificates := _certificates(service, notes, port)) > 1:
+            raise invalid("ssl-cert", "names several certificates, and a classic load balancer takes one")
         plain = "HTTP" if backend == "HTTP" else "TCP"
         front, back = ("HTTPS" if "HTTP" in backend else "SSL", backend) if certificates else (plain, plain)
         listeners[port["port"]] = Listener(protocol=front, to=f"{back}:{_node_port(port)}", certificates=certificates)
