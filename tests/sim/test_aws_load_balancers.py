@@ -132,6 +132,18 @@ async def test_a_network_load_balancer_is_made_changed_in_place_and_removed(scen
 
 
 @staged
+async def test_elastic_addresses_that_come_too_late_are_told(scene: Scene) -> None:
+    async with aws_cloud(scene.server, scene.api):
+        await scene.create(balanced("web"))
+        zones = (await scene.one("balancers"))["AvailabilityZones"]
+        assert (
+            await scene.patch(annotated({}, eip_allocations=",".join(f"eipalloc-{n}" for n in range(len(zones))))) == []
+        )
+        (said,) = told(scene.server, "AnnotationsNotTaken")
+        assert "eip-allocations (a change counts only" in said
+
+
+@staged
 async def test_a_classic_load_balancer_where_it_is_asked_for(scene: Scene) -> None:
     service = balanced("web", ports=[{"port": 80, "nodePort": 30081}])
     async with aws_cloud(scene.server, scene.api):

@@ -15,7 +15,7 @@ from navarch.client.resources import NAMESPACES
 from navarch.cloud.aws import tags
 from navarch.cloud.aws.api import THROTTLED, AwsApi, AwsError
 from navarch.cloud.aws.balancers import reading
-from navarch.cloud.aws.balancers.annotations import InvalidError, warning_of
+from navarch.cloud.aws.balancers.annotations import PREFIX, InvalidError, warning_of
 from navarch.cloud.aws.balancers.changes import changes
 from navarch.cloud.aws.balancers.rules import with_priorities
 from navarch.cloud.aws.balancers.shape import BALANCER, HOSTNAME, SECURITY_GROUP, Call, Found, Owner, Shape, resolved
@@ -31,6 +31,8 @@ from navarch.machinery.types import Key, Obj, key_of
 RECHECK_SECONDS = 60.0
 OUT_OF_DATE = ("NotFound", "Duplicate", "InvalidTarget")
 """Parts of the codes by which AWS says that things are not as they were remembered."""
+PLACING = frozenset(("create_load_balancer", "set_subnets"))
+"""The calls that name elastic addresses."""
 
 
 class Kept(NamedTuple):
@@ -44,6 +46,10 @@ class Kept(NamedTuple):
 
 def is_quota(error: AwsError) -> bool:
     return error.code not in THROTTLED and (error.code.startswith("TooMany") or error.code.endswith("LimitExceeded"))
+
+
+def _allocations(shape: Shape) -> Mapping[str, str]:
+    return shape.balancer.allocations if shape.balancer else {}
 
 
 class Keeper:
@@ -114,6 +120,8 @@ class Keeper:
         before = self.kept.get(owner.uid)
         ids, done = await self.become(owner, key, shape, is_new=is_new)
         warnings: list[tuple[str, str]] = []
+        if before and _allocations(before.found.shape) != _allocations(shape) and not PLACING.intersection(done):
+            not_taken = [*not_taken, f"{PREFIX}eip-allocations (a change counts only for a new load balancer)"]
         if not_taken:
             warnings.append(warning_of(not_taken))
         if done and before and before.found.shape == shape:
