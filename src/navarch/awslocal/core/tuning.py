@@ -2,20 +2,19 @@
 
 from __future__ import annotations
 
-import gzip
 import importlib
 import json
 import os
 import sys
 import threading
 from collections.abc import Callable
-from contextlib import suppress
-from functools import cache, partial
+from functools import cache
 from pathlib import Path
 from typing import Any
 
 import orjson
 
+from navarch.cloud.aws import models
 from navarch.machinery.types import Obj
 
 THREAD = "moto"
@@ -41,13 +40,14 @@ def load_moto_lean() -> None:
     for name in [name for name in os.environ if name.startswith(("AWS_", "MOTO_"))]:
         del os.environ[name]
     loaders: Any = importlib.import_module("botocore.loaders")
-    loaders.Loader.FILE_LOADER_CLASS = _SharingLoader
-    importlib.import_module("moto.core.loaders").Loader.FILE_LOADER_CLASS = _Loader  # it changes what it has read
+    loaders.Loader.FILE_LOADER_CLASS = _SharedFiles
+    loaders.Loader.load_service_model = models.sparing(loaders.Loader.load_service_model)
+    importlib.import_module("moto.core.loaders").Loader.FILE_LOADER_CLASS = models.Files  # it changes what it has read
     utils: Any = importlib.import_module("moto.utilities.utils")
     usual, folder = utils.load_resource, Path(utils.__file__).parents[1]
 
     def load(resource: str) -> Any:
-        return _read(str(folder / resource.removesuffix(".json")), _alike())
+        return json.loads(models.text_of(str(folder / resource.removesuffix(".json"))) or b"null", object_hook=_alike())
 
     def while_importing(resource: str) -> Any:
         if "instance_type_offerings" in resource:
@@ -60,18 +60,11 @@ def load_moto_lean() -> None:
         offerings[kind] = _Offerings(kind, set(regions), load)
 
 
-def _read(path: str, hook: Callable[[Obj], Obj]) -> Any:
-    for suffix, opened in ((".json", open), (".json.gz", gzip.open)):
-        with suppress(FileNotFoundError), opened(path + suffix, "rb") as file:
-            return json.load(file, object_hook=hook)
-    return None
-
-
 def _lean(value: Obj) -> Obj:
-    """Returns an object without its documentation, and with one copy of each word."""
+    """Returns an object with one copy of each word."""
     for key, each in value.items():
         if type(each) is str:
-            value[key] = "" if key == "documentation" else sys.intern(each)
+            value[key] = sys.intern(each)
     return value
 
 
@@ -81,18 +74,10 @@ def _alike() -> Callable[[Obj], Obj]:
     return lambda value: seen.setdefault(orjson.dumps(value), _lean(value))
 
 
-class _Loader:
-    def exists(self, file_path: str) -> bool:
-        return any(os.path.isfile(file_path + suffix) for suffix in (".json", ".json.gz"))
-
-    def load_file(self, file_path: str) -> Any:
-        return _read(file_path, _lean)
-
-
-class _SharingLoader(_Loader):
+class _SharedFiles(models.Files):
     """moto makes many sessions, and each would have models of its own."""
 
-    load_file: Any = staticmethod(cache(partial(_read, hook=_lean)))
+    load_file: Any = staticmethod(cache(models.Files().load_file))
 
 
 class _Offerings(dict[str, Any]):

@@ -172,10 +172,13 @@ class AwsApi:
     def _new_session(self) -> Any:
         import botocore.session
 
+        from navarch.cloud.aws import models
+
         session: Any = botocore.session.get_session()
         if self._credentials and self._credentials.exists():
             session.set_config_variable("credentials_file", str(self._credentials))
             session.set_config_variable("profile", "default")  # or the environment would come first
         if self.spec.endpoint:  # that is not AWS, so there is no metadata service to ask
             session.get_component("credential_provider").remove("iam-role")
+        models.read_lean(session.get_component("data_loader"))  # last: it has the session read its files
         return session
