@@ -7,6 +7,7 @@ import socket
 import ssl
 from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import AsyncExitStack, suppress
+from ipaddress import IPv4Network
 from pathlib import Path
 from typing import Any
 
@@ -305,6 +306,17 @@ async def test_a_classic_load_balancer_reaches_only_instances_that_are_here(acco
         writer.write(get("/"))
         await reader.readuntil(expected)
         writer.transport.abort()
+
+
+async def test_a_successor_of_the_same_name_has_another_host_name() -> None:
+    async with running_box() as box:
+        box.part(LoadBalancers).machine.range = lambda: IPv4Network("127.9.9.0/24")  # one range, as in a cluster
+        call, listener = box.admin.call, {"Protocol": "TCP", "LoadBalancerPort": 8080, "InstancePort": 80}
+        subnets = [(await call("ec2", "describe_subnets"))["Subnets"][0]["SubnetId"]]
+        old = await call("elb", "create_load_balancer", LoadBalancerName="web", Listeners=[listener], Subnets=subnets)
+        await call("elb", "delete_load_balancer", LoadBalancerName="web")
+        made = await call("elbv2", "create_load_balancer", Name="web", Type="network", Subnets=subnets)
+        assert made["LoadBalancers"][0]["DNSName"] != old["DNSName"]
 
 
 async def test_what_aws_refuses_is_refused(account: Account) -> None:

@@ -98,7 +98,9 @@ class LoadBalancers(Part):
         async with self._creating:
             if not is_classic and (answer := await self._mended.same_balancer(call)):
                 return answer
-            make = partial(_make, call, name, self.machine.range(), self.box.endpoint)
+            make = partial(
+                _make, call, name, self.box.world.random().getrandbits(24), self.machine.range(), self.box.endpoint
+            )
             answer = await self.box.in_moto(make, call.service)
         if is_classic:
             await self._classic.complete(call)
@@ -143,13 +145,14 @@ def _free_address(cidr: IPv4Network | None) -> str:
     raise AwsError("TooManyLoadBalancers", "The cluster's range for load balancers has no free IPv4 address")
 
 
-def _make(call: Call, name: str, cidr: IPv4Network | None, endpoint: str) -> Obj:
+def _make(call: Call, name: str, chance: int, cidr: IPv4Network | None, endpoint: str) -> Obj:
     """Has moto make a load balancer, and names it in the same step, so that nobody sees the name of AWS that moto gives.
 
-    A Network Load Balancer also gets the ARN of one."""
+    As on AWS the name has a part by `chance`: a successor may get the same address. A Network Load Balancer also
+    gets the ARN of one."""
     from navarch.awslocal.core import wire
 
-    label = "internal-" * (call.params["Scheme"] == "internal") + name
+    label = "internal-" * (call.params["Scheme"] == "internal") + f"{name}-{chance:06x}"
     dns_name = box_names.name_of(label, call.region, _free_address(cidr))
     answer = wire.forward(call.service, call.operation, call.params, call.region, call.request, endpoint)
     created = answer.get("LoadBalancers", [answer])[0]
