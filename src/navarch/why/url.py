@@ -72,7 +72,7 @@ class Visit:
     def __init__(self, facts: Facts, question: Question) -> None:
         self.facts, self.question, self.caches = facts, question, entrances.FactCaches(facts)
         self.is_followed = True
-        """Whether there is more to check after the listener."""
+        """Whether there is more to check."""
 
     @cached_property
     def _found(self) -> list[Entrance | Finding]:
@@ -101,6 +101,13 @@ class Visit:
         every = list(entrances.on_albs(self.caches))
         dialled = [each for each in every if self.question.server_name in each.addresses]
         return dialled or [each for each in every if any(covers(h, self.question.request.host) for h in each.hosts)]
+
+    @property
+    def plain_services(self) -> list[Obj]:
+        """Those that have the URL's address, unless an entrance's proxy is there."""
+        dialled = [each for each in self.caches[SERVICES].list() if self.question.server_name in _addresses(each)]
+        proxies = [self.service_of(each) for each in self._found if isinstance(each, Entrance)] if dialled else []
+        return [] if any(each in proxies for each in dialled) else dialled
 
     def service_of(self, entrance: Entrance) -> Obj | None:
         uid = entrance.owner["metadata"]["uid"]
@@ -137,9 +144,12 @@ class Visit:
 def explain(question: Question, fetch: Fetch) -> list[Finding]:
     """Returns what is found on a request's way to the pods, up to the first thing that stops it."""
     visit = Visit(Facts(), question)
-    findings = engine.until_failure(engine.run(CHECKS, visit, visit.facts, fetch))
-    first = next(findings)
-    return [first, *findings] if visit.is_followed else [first]
+    checks = {name: partial(_if_followed, check) for name, check in CHECKS.items()}
+    return list(engine.until_failure(engine.run(checks, visit, visit.facts, fetch)))
+
+
+def _if_followed(check: Callable[[Visit], Iterable[Finding]], visit: Visit) -> Iterable[Finding]:
+    return check(visit) if visit.is_followed else ()
 
 
 def _addresses(service: Obj | None) -> list[str]:
@@ -151,6 +161,33 @@ def _failed(visit: Visit, reason: str, remedy: str) -> Finding:
     """Adds what was meant for this host and is left out, which is the likely cause."""
     causes = visit.problems
     return Finding("failed", reason, causes[0].remedy if causes else remedy, [each.reason for each in causes])
+
+
+def _service(visit: Visit) -> Iterator[Finding]:
+    """Follows a request for a Service's own load balancer, which meets no proxy of ours."""
+    if not (dialled := visit.plain_services):
+        return
+    number = visit.question.port
+    ports = [(each, port) for each in dialled for port in each["spec"]["ports"]]
+    meant = [(each, port) for each, port in ports if (port["port"], port["protocol"]) == (number, "TCP")]
+    if not meant:
+        there = [f"{port['port']}/{port['protocol']}" for _, port in ports]
+        remedy = f"use {connection.some(there)}, or add it to spec.ports"
+        yield Finding("failed", f"Service {key_of(dialled[0])} has no port {number}/TCP", remedy)
+        return
+    service, port = meant[0]
+    key = key_of(service)
+    yield Finding("ok", f"the load balancer of Service {key} has port {number}/TCP")
+    trace = Trace(visit.facts, {"metadata": service["metadata"], "spec": {}}, Target("name", key.name, number, "TCP"))
+    trace.service = service
+    upstream = Upstream(service=key, port=number, port_name=port.get("name", ""))
+    trace.endpoints = [(each.address, each.port) for each in usable_endpoints(upstream, trace.slices)]
+    yield from _endpoints(trace)
+    if trace.endpoints:
+        ranges = service["spec"].get("loadBalancerSourceRanges")
+        details = [f"it lets in only {connection.some(ranges)}"] if ranges else []
+        yield Finding("unknown", "the load balancer itself and network policies are not looked at", "", details)
+    visit.is_followed = False
 
 
 def _listener(visit: Visit) -> Iterator[Finding]:
@@ -257,6 +294,7 @@ def _endpoints(trace: Trace) -> Iterator[Finding]:
 
 
 CHECKS: dict[str, Callable[[Visit], Iterable[Finding]]] = {
+    "service": _service,
     "listener": _listener,
     "rule": _rule,
     "backend": _backend,

@@ -90,6 +90,10 @@ def shop() -> Iterator[Cluster]:
         client.patch(
             "services", "proxy", {"status": {"loadBalancer": {"ingress": [{"ip": "192.0.2.1"}]}}}, subresource="status"
         )
+        for name, app in (("plain", "web"), ("void", "none")):
+            client.create(made("Service", name, "v1", type="LoadBalancer", selector={"app": app}, ports=[{"port": 80}]))
+            status = {"loadBalancer": {"ingress": [{"hostname": f"{name}.elb.test"}]}}
+            client.patch("services", name, {"status": status}, subresource="status")
         for name, node in (("proxy", "hollow-0"), ("web", "hollow-1"), ("db", "hollow-1")):
             client.create(pod(name, nodeName=node) | {"metadata": {"name": name, "labels": {"app": name}}})
         stuck = {"name": "stuck", "labels": {"app": "proxy"}, "annotations": {"navarch.hollow/ready": "false"}}
@@ -100,7 +104,7 @@ def shop() -> Iterator[Cluster]:
             slices = client.list("endpointslices", labels=f"kubernetes.io/service-name={name}")
             return any(end["conditions"]["ready"] for each in slices for end in each.get("endpoints") or ())
 
-        client.wait(lambda: all(map(ready, ("proxy", "web", "db"))), 60)
+        client.wait(lambda: all(map(ready, ("proxy", "web", "db", "plain"))), 60)
         yield cluster
 
 
@@ -125,6 +129,9 @@ def shop() -> Iterator[Cluster]:
         ("foreign.local", 1, "set spec.ingressClassName to navarch"),
         ("cloud.local", 0, "Ingress default/cloud: see kubectl describe"),
         ("a.cloud.local", 0, "Gateway default/cloud: see kubectl describe"),
+        ("plain.elb.test", 0, "pod default/web port 80"),
+        ("plain.elb.test:81", 1, "Service default/plain has no port 81/TCP"),
+        ("void.elb.test", 1, "no pod has the labels app=none"),
         ("ftp://web.local", 2, "write the URL as"),
     ],
 )
