@@ -91,6 +91,7 @@ def start(archives: Path, runs: int, report: Report) -> None:
     report.add("the box adds to up, s", boxed[0] - plain[0], "goal: 3")
     report.add("the box's process, MB", boxed[2], "goal: 150")
     report.add("control plane grows by, MB", boxed[1] - plain[1], "boto3, and the provider")
+    report.add("both, MB", boxed[2] + boxed[1] - plain[1], "goal: 150")
 
 
 def load_balancer(cluster: Cluster, rest: float, report: Report) -> None:
@@ -154,7 +155,7 @@ def writes(cluster: Cluster, report: Report) -> None:
 def main() -> None:
     parser = argparse.ArgumentParser(prog="script/bench cloud", description=__doc__)
     parser.add_argument("--runs", type=int, default=3, help="of `up`, with and without the box")
-    parser.add_argument("--rest", type=float, default=120.0, help="seconds in which nothing changes")
+    parser.add_argument("--rest", type=float, default=600.0, help="seconds of rest; the rarest listing takes 600")
     parser.add_argument("--json", type=Path)
     options = parser.parse_args()
     archives = build_archives()

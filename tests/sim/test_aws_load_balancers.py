@@ -17,7 +17,7 @@ from navarch.apiserver.server import ApiServer
 from navarch.client.resources import ENDPOINT_SLICES, SERVICES
 from navarch.cloud.aws import policy, tags
 from navarch.cloud.aws.balancers.annotations import PREFIX
-from navarch.cloud.aws.balancers.sweeper import READING_SECONDS
+from navarch.cloud.aws.balancers.sweeper import LISTING_SECONDS, READING_SECONDS
 from navarch.cloud.aws.security_groups import Rule, permissions, rules_of
 from navarch.cloud.balanced import ingress_of
 from navarch.machinery.types import Obj
@@ -96,7 +96,8 @@ async def test_a_network_load_balancer_is_made_changed_in_place_and_removed(scen
         assert ingress_of(stored(server, "web")) == [{"hostname": made["DNSName"]}]
         assert (await scene.one("openings"))["FromPort"] == node_port
         assert await scene.patch({"metadata": {"annotations": {"matters": "no"}}}) == []
-        assert await scene.settled(120) == LISTING * 2
+        at_rest = await scene.settled(LISTING_SECONDS + 60)
+        assert sorted(at_rest) == sorted([*LISTING, "describe_route_tables", *["describe_instances"] * 2])
 
         second = (await add_node(server, hand, "b"))["InstanceId"]
         assert [call for call in await scene.settled() if not call.startswith("describe_")] == ["register_targets"]
@@ -153,7 +154,7 @@ async def test_a_classic_load_balancer_where_it_is_asked_for(scene: Scene) -> No
         assert ingress_of(stored(scene.server, "web")) == [{"hostname": made["DNSName"]}]
         assert [each["Listener"]["LoadBalancerPort"] for each in made["ListenerDescriptions"]] == [81]
         assert (made["HealthCheck"]["Target"], len(made["Instances"])) == ("TCP:30081", 1)
-        assert await scene.settled(60) == LISTING[:2]
+        assert [call for call in await scene.settled(LISTING_SECONDS + 60) if call in LISTING] == LISTING[:2]
     assert await scene.changes_after_a_restart() == []
     async with aws_cloud(scene.server, scene.api):
         await scene.patch(annotated({}, type="nlb"))
@@ -192,12 +193,12 @@ async def test_what_is_changed_or_deleted_by_hand_is_put_right(scene: Scene) -> 
         await hand.call(
             "elbv2", "delete_load_balancer", LoadBalancerArn=(await scene.one("balancers"))["LoadBalancerArn"]
         )
-        await scene.settled(60)
+        await scene.settled(LISTING_SECONDS + 60)
         assert rules_of(await scene.one("security groups")) == rules_of(group)
         assert await scene.one("balancers") and "create_load_balancer" in told(scene.server, "LoadBalancerRestored")[0]
         arn = (await scene.one("target groups"))["TargetGroupArn"]
         await hand.call("elbv2", "deregister_targets", TargetGroupArn=arn, Targets=[{"Id": i} for i, _ in targets])
-        await scene.settled(READING_SECONDS + 120)
+        await scene.settled(READING_SECONDS + LISTING_SECONDS + 60)
         assert await scene.targets() == targets
 
 

@@ -16,7 +16,8 @@ from navarch.machinery.clock import rfc3339
 from navarch.machinery.types import Key, Obj, key_of
 
 ALL = Key("", "routes")
-RESYNC_SECONDS, UNUSED_SECONDS = 60.0, 600.0
+RESYNC_SECONDS = 600.0
+"""A change of the nodes is followed at once. One that somebody makes in the cloud is found within so long."""
 UNAVAILABLE = "NetworkUnavailable"
 ROUTED = {"status": "False", "reason": "RouteCreated", "message": "RouteController created a route"}
 UNROUTED = {"status": "True", "reason": "NoRouteCreated", "message": "RouteController failed to create a route"}
@@ -55,7 +56,7 @@ class RouteController:
     def reconcile(self, observed: Observed, now: float) -> Plan:
         nodes, routes = observed
         if routes is None:
-            return Plan(requeue_after=UNUSED_SECONDS, reasons=["the cloud's network has no table for the cluster"])
+            return Plan(requeue_after=RESYNC_SECONDS, reasons=["the cloud's network has no table for the cluster"])
         wanted = {route: node for node in nodes for route in _routes_of(node)}
         calls = [Run("delete", (route,)) for route in sorted(routes) if route not in wanted and self._is_ours(route)]
         calls += [Run("create", (route.destination, node)) for route, node in wanted.items() if route not in routes]

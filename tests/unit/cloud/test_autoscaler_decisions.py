@@ -76,6 +76,13 @@ def test_a_new_pod_has_groups_looked_for_where_there_were_none() -> None:
     assert done(node(), groups=[], pending=[pod(uid="1")]) == []
 
 
+def test_groups_are_listed_seldom_unless_they_may_matter() -> None:
+    assert done(node(), age=500) == []
+    assert done(node(), age=600) == [("list_groups",)]
+    assert done(node(), age=60, machines_changed=True) == [("list_groups",)]
+    assert done(node(), age=60, unneeded=["n"]) == [("list_groups",)]
+
+
 def test_a_drain_goes_on_from_its_taint_and_ends_one_way_or_the_other() -> None:
     assert done(node(DRAINED), pods={"n": [pod()]}) == ["evict"]
     assert done(node(DRAINED), now=9991) == []

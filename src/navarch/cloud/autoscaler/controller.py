@@ -40,6 +40,8 @@ class Autoscaler:
         self._cloud, self._scheduler, self._world = cloud, scheduler, world
         self._groups: Sequence[NodeGroup] = ()
         self._listed_at = -math.inf
+        self._machines: frozenset[str] | None = None
+        """The provider IDs of the nodes in the first round after the listing."""
         self._memory = Memory()
 
     def observe(self, key: Key, caches: Caches) -> Observed:
@@ -47,14 +49,20 @@ class Autoscaler:
         observed = Observed(moment=moment, age=moment - self._listed_at, memory=self._memory)
         if observed.age == math.inf or any(map(_is_rival, caches[PODS].list("kube-system"))):
             return observed
+        by_machine = {each["spec"].get("providerID", ""): each for each in caches[NODES].list()}
+        observed = replace(observed, machines_changed=self._have_changed(frozenset(by_machine)))
         if not self._groups:
             return replace(observed, pending=caches[PODS].by_index(_PLACE, _WAITING)[:MAX_PENDING])
-        by_machine = {each["spec"].get("providerID", ""): each for each in caches[NODES].list()}
         pasts = self._memory.groups
         groups = [group_of(each, by_machine, pasts.get(each.name, Past()), now, moment) for each in self._groups]
         with self._scheduler.trial():
             observed, taken = self._with_options(replace(observed, groups=groups, unnamed="" in by_machine), caches)
             return self._with_unneeded(observed, taken, caches)
+
+    def _have_changed(self, machines: frozenset[str]) -> bool:
+        if self._machines is None:
+            self._machines = machines
+        return machines != self._machines
 
     def _with_options(self, observed: Observed, caches: Caches) -> tuple[Observed, set[str]]:
         """Also returns the nodes that pending pods are about to get."""
@@ -116,7 +124,7 @@ class Autoscaler:
 
     async def list_groups(self) -> None:
         self._groups = await self._cloud.list()
-        self._listed_at = self._world.monotonic()
+        self._listed_at, self._machines = self._world.monotonic(), None
 
     async def resize(self, group: str, size: int) -> None:
         self._listed_at = -math.inf  # also a call that fails may have been done

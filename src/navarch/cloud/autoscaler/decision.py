@@ -13,8 +13,8 @@ from navarch.cloud.autoscaler.trials import Option
 from navarch.controlloop.plan import Action, Evict, Patch, Plan, RecordEvent, Run
 from navarch.machinery.types import Key, Obj, key_of
 
-FRESH_SECONDS, BUSY_SECONDS, REST_SECONDS = 2.0, 10.0, 60.0
-"""How old the list of groups may be: to act on it, while something is waited for, and otherwise."""
+FRESH_SECONDS, BUSY_SECONDS, WATCHFUL_SECONDS, REST_SECONDS = 2.0, 10.0, 60.0, 600.0
+"""How old the list of groups may be: to act on it, while something is waited for, while it may soon matter, and otherwise."""
 REMIND_SECONDS = 600.0
 SETTLE_SECONDS = 3.0
 """From the taint to the end of a machine at least: the scheduler may have been binding a pod to it."""
@@ -58,11 +58,14 @@ class Observed:
     """Why a node that is being drained may not go after all."""
     unnamed: bool = False
     """Some node has no provider ID, so a machine that seems to have no node may have one."""
+    machines_changed: bool = False
+    """Nodes have come or gone since the list was made, so a group may have."""
 
 
 def decide(observed: Observed, now: float) -> Plan:
     busy = bool(observed.pending and observed.groups) or any(each.past.coming for each in observed.groups)
-    left = (BUSY_SECONDS if busy else REST_SECONDS) - observed.age
+    watchful = observed.pending or observed.unneeded or observed.machines_changed
+    left = (BUSY_SECONDS if busy else WATCHFUL_SECONDS if watchful else REST_SECONDS) - observed.age
     memory = _memory(observed)
     calls = _give_up(observed) or _grow(observed)
     actions = calls or [*_refusals(observed), *_drain(observed, now), *_mark(observed, memory, now)]
@@ -70,7 +73,7 @@ def decide(observed: Observed, now: float) -> Plan:
         return Plan([Run("list_groups")], requeue_after=0, reasons=["the cloud is asked for its groups"])
     if not observed.groups:  # a new pod has had them listed, since one may just have been made; it is told nothing
         actions = []
-    waits = [left, BUSY_SECONDS if observed.groups else left]
+    waits = [left, BUSY_SECONDS if observed.groups else WATCHFUL_SECONDS]
     for group in observed.groups:
         waits += [EVICT_SECONDS] if group.draining else []
         due = (memory.idle_since.get(key_of(each).name) for each in group.nodes)

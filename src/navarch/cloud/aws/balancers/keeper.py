@@ -84,6 +84,10 @@ class Keeper:
             self.kept[uid] = kept._replace(doubted=True)
             self._stale(kept.key)
 
+    def has_unfinished(self) -> bool:
+        """Whether something may have been made that is not in `kept`."""
+        return not self._begun.keys() <= {each.key for each in self.kept.values()}
+
     async def ensure(self, service: Obj, nodes: Sequence[Obj]) -> LoadBalancer:
         try:
             return await self._ensure(service, nodes)

@@ -1,8 +1,9 @@
-"""Lists the cluster's load balancers once a minute: removes those of no Service, and notices what was changed by hand."""
+"""Lists the cluster's load balancers now and then: removes those of no Service, and notices what was changed by hand."""
 
 from __future__ import annotations
 
 import logging
+import math
 from collections.abc import Iterable, Mapping
 from dataclasses import replace
 from typing import NamedTuple
@@ -33,9 +34,10 @@ from navarch.machinery.types import Key, Obj
 
 log = logging.getLogger(__name__)
 ALL = Key("", "load-balancers")
-LISTING_SECONDS = 60.0
-READING_SECONDS = 1800.0
-"""No listing shows listeners, targets and attributes. They are read so often, of one Service at a time."""
+LISTING_SECONDS, UNSETTLED_SECONDS = 600.0, 60.0
+"""From one listing to the next: at rest, and while something is half made or left behind."""
+READING_SECONDS, MAX_READINGS = 1800.0, 10
+"""No listing shows listeners, targets and attributes. They are read so often, of so many Services after each listing."""
 
 
 class Listing(NamedTuple):
@@ -51,6 +53,7 @@ class Observed(NamedTuple):
     """As it was before the listing."""
     moment: float
     services: Lister
+    due: bool
     listing: Listing = Listing({}, {})
 
 
@@ -79,13 +82,17 @@ class Sweeper:
     def __init__(self, api: AwsApi, keeper: Keeper, world: World) -> None:
         self.watches = (Watch(NAMESPACES, _at_the_start), Watch(SERVICES, lambda old, new, caches: ()))
         self._api, self._keeper, self._world = api, keeper, world
+        self._listed_at, self._settled = -math.inf, False
 
     def observe(self, key: Key, caches: Caches) -> Observed:
-        uid = tags.cluster_uid(caches[NAMESPACES])
-        return Observed(uid, dict(self._keeper.kept), self._world.monotonic(), caches[SERVICES])
+        uid, moment = tags.cluster_uid(caches[NAMESPACES]), self._world.monotonic()
+        due = not self._settled or self._keeper.has_unfinished() or moment - self._listed_at >= LISTING_SECONDS
+        return Observed(uid, dict(self._keeper.kept), moment, caches[SERVICES], due)
 
     async def fetch(self, observed: Observed, client: Client, now: float) -> Observed:
         """Asks only about the kinds that are in use."""
+        if not observed.due:
+            return observed
         api, others = self._api, dict[str, Obj]()
         ours = {f"tag:{tags.CLUSTER_UID}": observed.cluster_uid, "tag-key": SERVICE_UID}
         groups = {each["GroupId"]: each for each in await reading.security_groups(api, ours)}
@@ -99,11 +106,12 @@ class Sweeper:
 
     def reconcile(self, observed: Observed, now: float) -> Plan:
         """A Service has its finalizer before anything is made for it, and the cache is read after the listing."""
-        cluster_uid, kept, moment, services, listing = observed
+        cluster_uid, kept, moment, services, due, listing = observed
+        if not due:
+            return Plan(requeue_after=UNSETTLED_SECONDS, reasons=["the last listing is recent enough"])
         doubted = {uid for uid, each in kept.items() if not is_as_kept(each.found, listing)}
-        oldest = min(kept, key=lambda uid: kept[uid].read_at, default="")
-        if oldest and moment - kept[oldest].read_at > READING_SECONDS:
-            doubted.add(oldest)
+        oldest = sorted(kept, key=lambda uid: kept[uid].read_at)[:MAX_READINGS]
+        doubted |= {uid for uid in oldest if moment - kept[uid].read_at > READING_SECONDS}
         actions: list[Action] = [Run("doubt", (uid,)) for uid in sorted(doubted)]
         for group in listing.security_groups.values():
             tagged = tags.as_dict(group.get("Tags"))
@@ -113,7 +121,12 @@ class Sweeper:
                 owner = Owner(group["GroupName"], {name: tagged[name] for name in (tags.CLUSTER_UID, SERVICE_UID)})
                 actions.append(Run("remove", (owner, key)))
         reasons = [f"of {len(listing.security_groups)} load balancers, {len(actions)} need a closer look"]
-        return Plan(actions, requeue_after=LISTING_SECONDS, reasons=reasons, keep_going=True)
+        settled = listing.security_groups.keys() <= {each.found.ids[SECURITY_GROUP] for each in kept.values()}
+        actions.append(Run("listed", (moment, settled)))
+        return Plan(actions, requeue_after=UNSETTLED_SECONDS, reasons=reasons, keep_going=True)
+
+    def listed(self, moment: float, settled: bool) -> None:
+        self._listed_at, self._settled = moment, settled
 
     def doubt(self, uid: str) -> None:
         self._keeper.doubt(uid)
