@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Deploys the application to an EKS cluster: deploy.sh CLUSTER. Makes what is missing of its table, role and image.
-# It needs `aws` with an administrator's key, `kubectl` with that cluster as its context, pip and buildah.
+# It needs `aws` with an administrator's key, `kubectl` with that cluster as its context, buildah, and a python3 with boto3 and Flask.
 set -euo pipefail
 cluster=${1:?usage: deploy.sh CLUSTER}
 cd "$(dirname "$0")"
@@ -39,11 +39,12 @@ say "image"
 repository=$(aws ecr describe-repositories --repository-names users --query 'repositories[0].repositoryUri' 2>/dev/null ||
   aws ecr create-repository --repository-name users --query repository.repositoryUri)
 work=$(mktemp -d); trap 'rm -rf "$work"' EXIT
-cp app/* "$work"
-python3 -m pip install -q --disable-pip-version-check --root-user-action ignore --no-warn-conflicts --no-compile --target "$work/packages" boto3 flask
-base=${BASE:-docker.io/library/python:3-slim}
-timeout 300 buildah pull -q --policy missing "$base" >/dev/null 2>&1 || base=$(../../container/base.sh)    # without a registry
-buildah build -q --build-arg "BASE=$base" --tag "$repository" "$work" >/dev/null
+(
+  umask 022    # the application is not root
+  install -m 644 app/app.py app/Containerfile "$work"
+  python3 gather.py "$work/root" boto3 flask
+)
+buildah build -q --tag "$repository" "$work" >/dev/null
 export REGISTRY_AUTH_FILE=$work/auth.json
 tls=true; [[ $repository != localhost:* ]] || tls=false    # the box's registry speaks plain HTTP
 aws ecr get-login-password | buildah login --tls-verify=$tls --username AWS --password-stdin "${repository%%/*}" >/dev/null

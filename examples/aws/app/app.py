@@ -1,11 +1,16 @@
 """A list of users in a DynamoDB table. It has no key and no address of AWS: boto3 finds both in the pod."""
 
 import os
+import signal
+import sys
 import uuid
 
 import boto3
 from botocore.exceptions import BotoCoreError, ClientError
 from flask import Flask, request
+
+# A container's first process ignores SIGTERM unless it has a handler, and its pod would take 30 s to end.
+signal.signal(signal.SIGTERM, lambda *_: sys.exit())
 
 app = Flask(__name__)
 table = boto3.resource("dynamodb").Table(os.environ["TABLE"])
