@@ -79,6 +79,7 @@ def test_from_create_cluster_to_down(home: Cluster) -> None:
         "--instance-types t3.micro --scaling-config minSize=0,maxSize=1,desiredSize=1 --labels tier=web",
     )
     wait_for("the group", lambda: eks.describe_nodegroup(**GROUP)["nodegroup"]["status"] == "ACTIVE", 120)
+    assert ROLE in api.get("/api/v1/namespaces/kube-system/configmaps/aws-auth")["data"]["mapRoles"]
     (node,) = workers(api)
     (member,) = scaling.describe_auto_scaling_instances()["AutoScalingInstances"]
     (instance,) = ec2.describe_instances(InstanceIds=[member["InstanceId"]])["Reservations"][0]["Instances"]

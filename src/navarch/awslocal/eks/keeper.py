@@ -13,7 +13,7 @@ from functools import cached_property
 from typing import TYPE_CHECKING
 
 from navarch.api import objects
-from navarch.awslocal.eks import builder, plan, resources
+from navarch.awslocal.eks import aws_auth, builder, plan, resources
 from navarch.awslocal.eks.plan import Action, Machine, Order, Seating
 from navarch.awslocal.eks.records import (
     ACTIVE,
@@ -31,6 +31,7 @@ from navarch.awslocal.interface import Box
 from navarch.cloud.nodes import UNINITIALIZED
 from navarch.cluster import processes, state
 from navarch.cluster.adminapi import AdminApi, hindrance_of
+from navarch.cluster.aws.identity import access
 from navarch.cluster.config import ClusterConfig
 from navarch.host import config_file
 from navarch.node.layout import MachineLayout
@@ -226,7 +227,7 @@ class Keeper:
         waiting = [group for group in cluster.groups.values() if group.status in (CREATING, UPDATING)]
         ready = await asyncio.to_thread(_ready_nodes, config) if waiting else ()
         for group in waiting:
-            if plan.is_settled(group, config, machines, ready):
+            if plan.is_settled(group, config, machines, ready) and await self._is_mapped(cluster, config, group):
                 group.status = ACTIVE
                 cluster.end_update(group.name)
             elif self._box.world.now() - group.modified > GROUP_SECONDS:
@@ -236,6 +237,16 @@ class Keeper:
             else:
                 continue
             self.records.save(cluster)
+
+    async def _is_mapped(self, cluster: Cluster, config: ClusterConfig, group: NodeGroup) -> bool:
+        """Whether a new group's role is in aws-auth now, or need not be."""
+        if group.status == CREATING and cluster.given.get("accessConfig", {}).get("authenticationMode") != access.API:
+            try:
+                await asyncio.to_thread(lambda: aws_auth.add_node_role(AdminApi.of(config), group.given["nodeRole"]))
+            except OSError as error:
+                self.work_of(cluster).error = f"its role cannot be added to aws-auth: {error}"
+                return False
+        return True
 
     def _fail(self, cluster: Cluster, why: str) -> None:
         cluster.status, cluster.issue = FAILED, why
