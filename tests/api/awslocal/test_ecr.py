@@ -69,6 +69,7 @@ async def client() -> AsyncIterator[Client]:
 async def test_an_image_is_pushed_pulled_replaced_and_deleted(client: Client) -> None:
     box, first = client.box, digest_of(manifest(LAYER))
     assert (await client.push("v1", LAYER)).headers["Docker-Content-Digest"] == first
+    assert json.loads((await client.ask("GET", "/v2/_catalog?n=1000")).body) == {"repositories": ["team/app"]}
     pulled = await client.ask("GET", "/v2/team/app/manifests/v1")
     assert (pulled.body, pulled.headers["Content-Type"]) == (manifest(LAYER), MANIFEST)
     blob = f"/v2/team/app/blobs/{digest_of(LAYER)}"

@@ -11,6 +11,8 @@ from datetime import UTC, datetime
 from pathlib import Path
 from urllib.parse import quote, unquote
 
+import orjson
+
 from navarch.awslocal.ecr.blobs import Blobs
 from navarch.awslocal.ecr.repository import Repository, refusal
 from navarch.awslocal.identity.gate import Gate
@@ -24,7 +26,7 @@ PASSWORD_SECONDS = 12 * 3600.0
 UNUSED_SECONDS = 3600.0
 """How long a blob that no image needs is kept: its manifest may be on its way."""
 PATH = re.compile(
-    r"/v2/(?:(?P<name>[a-z0-9][a-z0-9._/-]{1,255})/(?P<kind>blobs/uploads|blobs|manifests|tags)/(?P<rest>[^/]*))?"
+    r"/v2/(?:(?P<name>[a-z0-9][a-z0-9._/-]{1,255})/(?P<kind>blobs/uploads|blobs|manifests|tags)/(?P<rest>[^/]*)|(?P<all>_catalog))?"
 )
 REGION = re.compile(r"[a-z0-9-]{1,30}")
 Answer = Callable[[Repository, Request, str], Awaitable[Response]]
@@ -84,7 +86,8 @@ class Registry(Part):
 
     async def _answer(self, request: Request, path: re.Match[str], region: str, ticket: str) -> Response:
         name = path["name"]
-        answer, action = ROUTES.get((request.method, path["kind"]), (None, "GetAuthorizationToken"))
+        otherwise = "DescribeRepositories" if path["all"] else "GetAuthorizationToken"
+        answer, action = ROUTES.get((request.method, path["kind"]), (None, otherwise))
         if name and answer is None:
             return refusal(405, "UNSUPPORTED", "The operation is not supported; `aws ecr` deletes images")
         try:
@@ -94,6 +97,9 @@ class Registry(Part):
             if error.code == "AccessDeniedException":
                 return refusal(403, "DENIED", error.message)
             return _challenge("Your authorization token has expired. Reauthenticate and try again.")
+        if path["all"]:
+            found = (await self.box.api_in(region).call("ecr", "describe_repositories"))["repositories"]
+            return Response(200, orjson.dumps({"repositories": sorted(each["repositoryName"] for each in found)}))
         if answer is None:
             return Response(200, b"{}")
         try:
