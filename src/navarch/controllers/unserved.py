@@ -6,7 +6,7 @@ from collections.abc import Callable, Sequence
 from typing import NamedTuple
 
 from navarch.api import objects
-from navarch.api.well_known import LOAD_BALANCER_CLEANUP
+from navarch.api.well_known import ALB_CONTROLLER, INGRESS_CLASS, INGRESS_CONTROLLER, LOAD_BALANCER_CLEANUP
 from navarch.client.interface import Resource
 from navarch.client.resources import INGRESS_CLASSES, INGRESSES, SERVICES
 from navarch.controllers.volume_protection import own_key
@@ -17,6 +17,8 @@ from navarch.machinery.types import Key, Obj
 
 PATIENCE = 15.0
 """Seconds that whoever may be there has to give an address."""
+OTHERS_PATIENCE = 120.0
+"""The same for an ingress controller that is not ours: ingress-nginx writes addresses once a minute."""
 REMIND_SECONDS = 1800.0
 """Events expire after an hour."""
 
@@ -26,6 +28,8 @@ class Lack(NamedTuple):
 
     reason: str
     message: str
+    patience: float = 0.0
+    """Where it is not the usual one."""
 
 
 def _has_address(obj: Obj) -> bool:
@@ -46,11 +50,17 @@ def balancer_lack(service: Obj, caches: Caches) -> Lack | None:
 
 
 def ingress_lack(ingress: Obj, caches: Caches) -> Lack | None:
-    """An Ingress without an address, unless its class is there: whoever brings a controller makes one."""
+    """An Ingress without an address, unless its class is one of ours: that controller says why."""
     old_way = "kubernetes.io/ingress.class"
     name = ingress["spec"].get("ingressClassName") or (ingress["metadata"].get("annotations") or {}).get(old_way)
-    if _has_address(ingress) or (name and caches[INGRESS_CLASSES].get("", name) is not None):
+    if _has_address(ingress):
         return None
+    if name and (its_class := caches[INGRESS_CLASSES].get("", name)) is not None:
+        if (controller := its_class["spec"].get("controller")) in (INGRESS_CONTROLLER, ALB_CONTROLLER):
+            return None
+        found = f'The controller {controller} of the ingress class "{name}" has given this Ingress no address'
+        remedy = f'see whether its pods run, or give the Ingress the class "{INGRESS_CLASS}"'
+        return Lack("NoAddress", f"{found}; {remedy}", OTHERS_PATIENCE)
     found = f'there is no ingress class "{name}"' if name else "it names no ingress class"
     remedy = f"create {'that' if name else 'a default'} IngressClass with spec.controller navarch.io/ingress"
     return Lack("NoIngressController", f"No ingress controller in this cluster serves this Ingress: {found}; {remedy}")
@@ -84,7 +94,7 @@ class UnservedController:
         lack, found = observed.lack, observed.object
         if lack is None:
             return Plan(reasons=["something acts on it"])
-        left = parse_time(found["metadata"]["creationTimestamp"]) + PATIENCE - now
+        left = parse_time(found["metadata"]["creationTimestamp"]) + (lack.patience or PATIENCE) - now
         if left > 0:
             return Plan(requeue_after=left, reasons=["something may act on it yet"])
         event = RecordEvent(found, "Warning", lack.reason, lack.message)

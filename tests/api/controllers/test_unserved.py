@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from navarch.api.well_known import LOAD_BALANCER_CLEANUP
+from navarch.api.well_known import INGRESS_CONTROLLER, LOAD_BALANCER_CLEANUP
 from navarch.client.interface import Resource
 from navarch.client.resources import SERVICES
 from navarch.controllers import unserved
@@ -24,15 +24,15 @@ NOW = parse_time(MADE)
 class Classes:
     """The ingress classes that there are."""
 
-    def __init__(self, *names: str) -> None:
-        self._names = names
+    def __init__(self, **controllers: str) -> None:
+        self._controllers = controllers
 
     def __getitem__(self, resource: Resource) -> Any:
         assert resource == INGRESS_CLASSES
         return self
 
     def get(self, namespace: str, name: str) -> Obj | None:
-        return {} if name in self._names else None
+        return {"spec": {"controller": self._controllers[name]}} if name in self._controllers else None
 
 
 def service(**spec: Any) -> Obj:
@@ -52,11 +52,17 @@ def test_load_balancers_have_time_to_get_an_address() -> None:
     assert unserved.balancer_lack(served, Classes()) is None
 
 
-def test_ingresses_whose_class_is_there_are_somebodys() -> None:
+def test_ingresses_are_told_of_unless_their_class_is_ours() -> None:
     def lack(spec: Obj) -> Lack | None:
-        return unserved.ingress_lack({"metadata": {}, "spec": spec}, Classes("nginx"))
+        return unserved.ingress_lack(
+            {"metadata": {}, "spec": spec}, Classes(ours=INGRESS_CONTROLLER, nginx="k8s.io/ingress-nginx")
+        )
 
-    assert lack({"ingressClassName": "nginx"}) is None
+    assert lack({"ingressClassName": "ours"}) is None
+    theirs = unserved.Observed(service(), lack({"ingressClassName": "nginx"}))
+    controller = UnservedController(INGRESSES, unserved.ingress_lack)
+    assert not controller.reconcile(theirs, NOW + 60).actions
+    assert "k8s.io/ingress-nginx" in str(controller.reconcile(theirs, NOW + 120).actions)
     assert '"other"' in (lack({"ingressClassName": "other"}) or Lack("", "")).message
     assert lack({})
 
