@@ -31,4 +31,4 @@ def command(name: str, state_root: Path, run_root: Path) -> None:
         raise click.ClickException(
             f"cluster {config.name} has no box; `navarch up --cloud aws-local` makes one that has"
         )
-    click.echo(box.shell_text(box.environment(config)))
+    click.echo(box.shell_text(box.environment(config), box.unproxied(config)))

@@ -7,12 +7,14 @@ import configparser
 import http.client
 import secrets
 import shlex
+from collections.abc import Iterable
 from pathlib import Path
 from typing import NamedTuple
 from urllib.parse import urlsplit
 
 from navarch.cluster import processes
 from navarch.cluster.config import ClusterConfig
+from navarch.dns import box_names
 from navarch.host.files import write_atomically
 from navarch.node.layout import MachineLayout
 
@@ -82,10 +84,24 @@ def environment(config: ClusterConfig) -> dict[str, str]:
     }
 
 
-def shell_text(variables: dict[str, str]) -> str:
-    """Returns commands that set the variables, and take away what is left of another identity."""
+def unproxied(config: ClusterConfig) -> list[str]:
+    """Returns the hosts that no proxy can reach: the box, its registry, its clusters' endpoints and its load balancers."""
+    assert config.spec.aws
+    return [urlsplit(config.spec.aws.endpoint).hostname or "", "localhost", "127.0.0.1", f".{box_names.ZONE}"]
+
+
+def shell_text(variables: dict[str, str], direct: Iterable[str]) -> str:
+    """Returns commands that set the variables, take away what is left of another identity, and exempt `direct` from proxies.
+
+    The shell adds to its own exemptions, since sudo hides them from us. A `*` counts only where it stands alone."""
     exports = (f"export {name}={shlex.quote(value)}" for name, value in variables.items())
-    return "\n".join(["unset AWS_PROFILE AWS_SESSION_TOKEN AWS_SECURITY_TOKEN", *exports])
+    hosts = ",".join(direct)
+    exempt = (
+        f'case ${{{name}:=${{{other}-}}}} in "*" | *{hosts}*) ;; *) {name}=${{{name}:+${name},}}{hosts} ;; esac'
+        for name, other in (("no_proxy", "NO_PROXY"), ("NO_PROXY", "no_proxy"))
+    )
+    unset = "unset AWS_PROFILE AWS_SESSION_TOKEN AWS_SECURITY_TOKEN"
+    return "\n".join([unset, *exports, *exempt, "export no_proxy NO_PROXY"])
 
 
 def is_ready(config: ClusterConfig) -> bool:
