@@ -111,6 +111,11 @@ def test_services_and_ingresses_are_reached_through_load_balancers(boxed: Cluste
     addresses = {line.split()[1]: line.split()[0] for line in boxed.hosts_file.read_text().splitlines()}
     for name in names:
         wait_for(name, lambda name=name: run("curl", "-fsS", "-m5", "--noproxy", "*", f"http://{addresses[name]}"))
+    zone = aws(boxed, "route53", "create-hosted-zone", "--name=shop.test", "--caller-reference=1")["HostedZone"]["Id"]
+    record = {"Name": "*.shop.test", "Type": "CNAME", "TTL": 60, "ResourceRecords": [{"Value": names[0]}]}
+    batch = json.dumps({"Changes": [{"Action": "CREATE", "ResourceRecordSet": record}]})
+    aws(boxed, "route53", "change-resource-record-sets", "--hosted-zone-id", zone, "--change-batch", batch)
+    names.append("www.shop.test")
     for node in boxed.config.nodes:
         container = {"name": "ask", "image": "busybox", "command": ["wget", "-qO-", *(f"http://{n}" for n in names)]}
         spec = {"nodeName": node.name, "restartPolicy": "OnFailure", "containers": [container]}

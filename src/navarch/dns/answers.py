@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from typing import NamedTuple
 
 from navarch.dns import box_names, wire
@@ -35,7 +35,9 @@ class Forwarded(NamedTuple):
         return _behind(self.aliases, _renamed(theirs, self.name, self.asked))
 
 
-def resolve(corefile: Corefile, objects: Objects, asked: str, kind: int) -> Reply | Forwarded:
+def resolve(
+    corefile: Corefile, objects: Objects, asked: str, kind: int, box_records: Mapping[str, str] | None = None
+) -> Reply | Forwarded:
     """Answers a question. Aliases are followed, since programs ask once and take what is in the answer."""
     aliases: list[Record] = []
     for _ in range(CHAIN_LIMIT):
@@ -47,7 +49,7 @@ def resolve(corefile: Corefile, objects: Objects, asked: str, kind: int) -> Repl
         if name != asked and not wire.is_name(name):
             break
         reply = _hosts(block.hosts, name, kind) or _kubernetes(block.kubernetes, objects, name, kind)
-        reply = reply or _load_balancer(name, kind)
+        reply = reply or _load_balancer(name, kind, box_records)
         if reply is None:
             for forward in block.forwards:
                 if within(name, forward.zones) and not within(name, forward.excepted):
@@ -119,8 +121,8 @@ def _hosts(hosts: Hosts | None, name: str, kind: int) -> Reply | None:
     return None if within(name, hosts.fallthrough) else wire.FAILED
 
 
-def _load_balancer(name: str, kind: int) -> Reply | None:
-    address = box_names.address_of(name)
+def _load_balancer(name: str, kind: int, records: Mapping[str, str] | None) -> Reply | None:
+    address = box_names.address_of(name) or (box_names.recorded(records, name) if records else "")
     return Reply(wire.NOERROR, _addresses([(name, address)], box_names.TTL, (kind,))) if address else None
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import itertools
 import math
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from typing import NamedTuple
 
 from navarch.dns import answers, cache, wire
@@ -47,6 +47,7 @@ class Resolver:
 
     def __init__(self, corefile: Corefile, objects: Objects, upstream: Upstream, world: World) -> None:
         self.upstream = upstream
+        self.box_records: Mapping[str, str] = {}
         self._corefile, self._objects, self._world = corefile, objects, world
         self._memo: dict[bytes, Answer] = {}
         self._memo_bytes = 0
@@ -85,7 +86,7 @@ class Resolver:
             return None if error.id is None else Answer(Labels(DROPPED, 0, error.code), itertools.repeat(body))
         if question.edns:
             return self._pack(question, Reply(wire.BADVERS, flags=0), tcp)
-        found = answers.resolve(self._corefile, self._objects, question.name, question.type)
+        found = answers.resolve(self._corefile, self._objects, question.name, question.type, self.box_records)
         if isinstance(found, Reply):
             return self._pack(question, found, tcp)
         query = Query(found.zone, found.name, question.type, question.dnssec)

@@ -8,6 +8,8 @@ from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 
+import orjson
+
 from navarch.client.informer import Informer, InformerFactory
 from navarch.client.interface import Client
 from navarch.client.resources import CONFIG_MAPS
@@ -19,15 +21,16 @@ from navarch.dns.metrics import Measures
 from navarch.dns.objects import WatchedObjects
 from navarch.dns.resolver import Resolver
 from navarch.dns.upstream import ResolvConf, Upstream
-from navarch.host.files import write_atomically
+from navarch.host.files import WatchedFiles, write_atomically
 from navarch.http.messages import Request, Response
 from navarch.http.server import Limits, Server, serve
-from navarch.machinery.clock import World
+from navarch.machinery.clock import Timer, World
 from navarch.machinery.metrics import CONTENT_TYPE
 from navarch.machinery.types import Obj
 
 COREFILE_SECONDS = 2.0
 """How long the start waits for the ConfigMap. Without the right to read it, names are served all the same."""
+BOX_RECORDS_SECONDS = 1.0
 METRICS_LIMITS = Limits(connections=20, body_bytes=1024)
 log = logging.getLogger(__name__)
 
@@ -48,6 +51,8 @@ class DnsConfig:
     """The source of events."""
     last_good: Path | None = None
     """Where the Corefile in force is kept, for a start while the ConfigMap has a broken one."""
+    box_records: Path | None = None
+    """Where AWS in a box has its records of Route 53."""
 
 
 class DnsServer:
@@ -68,6 +73,7 @@ class DnsServer:
         self._listeners = Listeners(config.clients, lambda: self._resolver, self._measures, world)
         self._metrics: Server | None = None
         self._listening = False
+        self._box_timer: Timer | None = None
         if config.last_good:
             with suppress(OSError, UnicodeError, CorefileError):
                 self._follow(config.last_good.read_text())
@@ -88,17 +94,28 @@ class DnsServer:
             return
         self._listening = True
         config = self._config
+        if config.box_records:
+            self._follow_box(config.box_records, WatchedFiles(config.box_records), first=True)
         self.port = await self._listeners.listen(config.addresses, config.port)
         if config.metrics_port:
             self._metrics = await serve(self._told, list(config.addresses), config.metrics_port, limits=METRICS_LIMITS)
 
     async def stop(self) -> None:
+        if self._box_timer:
+            self._box_timer.cancel()
         await self._config_maps.stop()
         await self._listeners.close()
         self._resolver.upstream.close()
         if self._metrics:
             await self._metrics.close(0)
         await self._recorder.stop()
+
+    def _follow_box(self, path: Path, file: WatchedFiles, first: bool = False) -> None:
+        self._box_timer = self._world.call_later(BOX_RECORDS_SECONDS, lambda: self._follow_box(path, file))
+        if first or file.changed():
+            with suppress(OSError, ValueError):
+                self._resolver.box_records = orjson.loads(path.read_bytes())
+                self._resolver.forget()
 
     def _told(self, request: Request) -> Response:
         if request.path != "/metrics":
@@ -125,7 +142,9 @@ class DnsServer:
     def _follow(self, text: str) -> Corefile:
         """Puts a Corefile in force. Raises CorefileError."""
         parsed = corefile.parse(text)
-        self._text, self._resolver = text, self._resolver_for(parsed)
+        resolver = self._resolver_for(parsed)
+        resolver.box_records = self._resolver.box_records
+        self._text, self._resolver = text, resolver
         return parsed
 
     def _resolver_for(self, parsed: Corefile) -> Resolver:

@@ -16,6 +16,7 @@ from navarch.client.informer import InformerFactory
 from navarch.client.resources import NODES
 from navarch.cloud.nocloud.announcer import Announcer, AnnouncerConfig
 from navarch.controlloop.loop import ControllerLoop
+from navarch.dns import box_names
 from navarch.dns.server import DnsConfig, DnsServer
 from navarch.host import hostname
 from navarch.host.daemon import Agent, run_agent
@@ -147,6 +148,7 @@ def enforcer_config(node: NodeConfig) -> EnforcerConfig:
 
 
 def dns_config(node: NodeConfig, node_ips: tuple[str, ...]) -> DnsConfig:
+    box = node.spec.aws and node.spec.aws.endpoint
     return DnsConfig(
         addresses=node_ips,
         node_name=node.name,
@@ -156,6 +158,7 @@ def dns_config(node: NodeConfig, node_ips: tuple[str, ...]) -> DnsConfig:
         resolv_conf=node.layout.resolv_conf,
         metrics_port=node.layout.dns_metrics_port,
         last_good=node.layout.state / "Corefile",
+        box_records=box_names.records_file(node.layout.state_root, box) if box else None,
     )
 
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import json
 import socket
 import ssl
 from collections.abc import AsyncIterator, Awaitable, Callable
@@ -357,3 +358,22 @@ async def test_load_balancers_come_back_with_the_box_and_their_names_go_with_it(
             await box.part(LoadBalancers).settle()
             assert await exchange(address, b"again") == b"again"
             assert address in account.part.machine.hosts.read_text()
+
+
+async def test_records_of_route_53_lead_to_a_load_balancer_while_it_is_there(account: Account) -> None:
+    (made,) = (await account.call("create_load_balancer", Name="web", Subnets=account.subnets))["LoadBalancers"]
+    zone = (await account.call("create_hosted_zone", "route53", Name="a.test", CallerReference="1"))["HostedZone"]["Id"]
+    alias = {"DNSName": f"dualstack.{made['DNSName']}.", "HostedZoneId": "Z1", "EvaluateTargetHealth": False}
+    sets = [{"Name": name, "Type": "A", "AliasTarget": alias} for name in ("a.test.", "*.a.test")]
+    for name, target in (("WWW", "a.test."), ("far", "b.test"), ("loop", "loop.a.test"), ("x#y", "a.test")):
+        sets.append({"Name": f"{name}.a.test", "Type": "CNAME", "TTL": 60, "ResourceRecords": [{"Value": target}]})
+    changes = {"Changes": [{"Action": "CREATE", "ResourceRecordSet": each} for each in sets]}
+    await account.call("change_resource_record_sets", "route53", HostedZoneId=zone, ChangeBatch=changes)
+    machine, address = account.part.machine, box_names.address_of(made["DNSName"])
+    lines = {tuple(line.split()[:2]) for line in machine.hosts.read_text().splitlines()}
+    assert lines == {(address, name) for name in ("a.test", "www.a.test", made["DNSName"])}
+    records = json.loads(machine.records.read_text())
+    names = "a.test", "www.a.test", "x.y.a.test", "far.a.test", "x.far.a.test", "loop.a.test", "b.test"
+    assert [box_names.recorded(records, name) for name in names] == [address] * 3 + [""] * 4
+    await account.call("delete_load_balancer", LoadBalancerArn=made["LoadBalancerArn"])
+    assert not machine.hosts.read_text() and not any(json.loads(machine.records.read_text()).values())

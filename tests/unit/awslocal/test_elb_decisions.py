@@ -83,7 +83,7 @@ def test_a_box_changes_only_its_own_lines_of_the_hosts_file() -> None:
     assert others.startswith(b"127.0.0.1 localhost # caf\xe9\n10.202.0.1 b.test ")
     both = with_names(others, "/one", {"a.test": "10.201.0.1"})
     assert both == others + b"10.201.0.1 a.test  # load balancer of /one\n"
-    assert with_names(both, "/one", {}) == others
+    assert with_names(both, "/one", {}) == with_names(both, "/one", {"b.test": "10.201.0.1"}) == others
 
 
 def test_cluster_dns_knows_the_name_of_a_load_balancer_without_asking() -> None:

@@ -11,10 +11,14 @@ from ipaddress import IPv4Address, IPv4Network, ip_network
 from itertools import takewhile
 from pathlib import Path
 
+import orjson
+
 from navarch.awslocal.elb.model import Target
 from navarch.awslocal.interface import Box
 from navarch.cluster import state
 from navarch.cluster.config import LOOPBACK, ClusterConfig
+from navarch.dns import box_names
+from navarch.host.files import write_if_changed
 from navarch.kernel import addresses, iproute
 
 HOSTS, OWN_HOSTS = Path("/etc/hosts"), ".hosts"
@@ -22,9 +26,12 @@ HOSTS, OWN_HOSTS = Path("/etc/hosts"), ".hosts"
 
 
 def with_names(text: bytes, owner: str, names: Mapping[str, str]) -> bytes:
-    """Returns a hosts file in which these are the owner's names. Each line is marked, so that no other is ever taken for ours."""
+    """Returns a hosts file in which these are the owner's names. Each line is marked, so that no other is ever taken for ours.
+    A name that the file has already stays as it is."""
     mark = f"  # load balancer of {owner}".encode()
     kept = b"".join(line for line in text.splitlines(keepends=True) if not line.rstrip().endswith(mark))
+    taken = {word.lower() for line in kept.splitlines() for word in line.partition(b"#")[0].split()}
+    names = {name: address for name, address in names.items() if name.encode() not in taken}
     if names and kept and not kept.endswith(b"\n"):
         kept += b"\n"
     return kept + b"".join(f"{address} {name}".encode() + mark + b"\n" for name, address in sorted(names.items()))
@@ -63,6 +70,11 @@ class Machine:
         own = self._box.place.state_root / OWN_HOSTS
         return own if own.exists() else HOSTS
 
+    @property
+    def records(self) -> Path:
+        place = self._box.place
+        return box_names.records_file(place.state_root if place else self._box.folder, self._box.endpoint)
+
     def range(self) -> IPv4Network | None:
         """Returns the addresses for load balancers; None where the cluster has none of IPv4."""
         if (place := self._box.place) is None:
@@ -99,8 +111,13 @@ class Machine:
                 file.write(new[same:])
                 file.truncate()
 
+    def publish_records(self, records: Mapping[str, str]) -> None:
+        """Tells cluster DNS of the records of Route 53."""
+        write_if_changed(self.records, orjson.dumps(records))
+
     def remove(self) -> None:
         with suppress(OSError):
+            self.records.unlink(missing_ok=True)
             if self.hosts.exists():
                 self.publish({})
         if self._box.place and (cidr := self.range()):

@@ -10,7 +10,7 @@ from contextlib import suppress
 from functools import cached_property, partial
 from ipaddress import IPv4Network
 
-from navarch.awslocal.elb import classic, health, reading
+from navarch.awslocal.elb import classic, health, reading, records
 from navarch.awslocal.elb.machine import Machine
 from navarch.awslocal.elb.mended import Mended
 from navarch.awslocal.elb.model import Model, classic_group
@@ -31,7 +31,7 @@ class LoadBalancers(Part):
         super().__init__(box)
         self.machine = Machine(box)
         self._mended, self._classic = Mended(box), classic.Classic(box)
-        self._names: dict[str, str] | None = None
+        self._published: tuple[dict[str, str], dict[str, str]] | None = None
         self._complete = True
         """Whether the last model was put to work, with a socket for every listener."""
         self._following, self._creating = asyncio.Lock(), asyncio.Lock()
@@ -42,7 +42,7 @@ class LoadBalancers(Part):
 
     @cached_property
     def _changed(self) -> asyncio.Event:
-        return self.box.changes("elb", "elbv2", "ec2", "acm", "autoscaling")
+        return self.box.changes("elb", "elbv2", "ec2", "acm", "autoscaling", "route53")
 
     def operations(self) -> Mapping[tuple[str, str], Operation]:
         return {
@@ -75,17 +75,19 @@ class LoadBalancers(Part):
                 self._changed.clear()
                 self._complete = False
                 if model := await self.box.in_moto(reading.read):
-                    await asyncio.to_thread(self._prepare, model.names)
+                    targets = await self.box.in_moto(records.read)
+                    await asyncio.to_thread(self._prepare, model.names, records.addresses(targets, model.names))
                 self._complete = not model or self._proxy.follow(model)
 
-    def _prepare(self, names: dict[str, str]) -> None:
+    def _prepare(self, names: dict[str, str], recorded: dict[str, str]) -> None:
         self.machine.prepare()
-        if names != self._names:
-            self._names = names
+        if (names, recorded) != self._published:
+            self._published = names, recorded
             try:
-                self.machine.publish(names)
+                self.machine.publish_records(recorded)
+                self.machine.publish(names | {name: to for name, to in recorded.items() if to and "*" not in name})
             except OSError as error:
-                log.warning("only pods know the names of load balancers: %s", error)
+                log.warning("the names of load balancers are not known everywhere: %s", error)
 
     async def _create(self, call: Call) -> Obj:
         """Answers when the new name resolves. moto's own would be one of AWS."""
