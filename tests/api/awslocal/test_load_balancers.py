@@ -369,11 +369,17 @@ async def test_records_of_route_53_lead_to_a_load_balancer_while_it_is_there(acc
         sets.append({"Name": f"{name}.a.test", "Type": "CNAME", "TTL": 60, "ResourceRecords": [{"Value": target}]})
     changes = {"Changes": [{"Action": "CREATE", "ResourceRecordSet": each} for each in sets]}
     await account.call("change_resource_record_sets", "route53", HostedZoneId=zone, ChangeBatch=changes)
+    real = (await account.call("create_hosted_zone", "route53", Name="real.org", CallerReference="2"))["HostedZone"][
+        "Id"
+    ]
+    changes = {"Changes": [{"Action": "CREATE", "ResourceRecordSet": {**sets[0], "Name": "real.org"}}]}
+    await account.call("change_resource_record_sets", "route53", HostedZoneId=real, ChangeBatch=changes)
     machine, address = account.part.machine, box_names.address_of(made["DNSName"])
     lines = {tuple(line.split()[:2]) for line in machine.hosts.read_text().splitlines()}
     assert lines == {(address, name) for name in ("a.test", "www.a.test", made["DNSName"])}
     records = json.loads(machine.records.read_text())
     names = "a.test", "www.a.test", "x.y.a.test", "far.a.test", "x.far.a.test", "loop.a.test", "b.test"
     assert [box_names.recorded(records, name) for name in names] == [address] * 3 + [""] * 4
+    assert box_names.recorded(records, "real.org") == address  # for pods alone
     await account.call("delete_load_balancer", LoadBalancerArn=made["LoadBalancerArn"])
     assert not machine.hosts.read_text() and not any(json.loads(machine.records.read_text()).values())

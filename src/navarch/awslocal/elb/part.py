@@ -85,7 +85,7 @@ class LoadBalancers(Part):
             self._published = names, recorded
             try:
                 self.machine.publish_records(recorded)
-                self.machine.publish(names | {name: to for name, to in recorded.items() if to and "*" not in name})
+                self.machine.publish(names | records.for_hosts_file(recorded))
             except OSError as error:
                 log.warning("the names of load balancers are not known everywhere: %s", error)
 

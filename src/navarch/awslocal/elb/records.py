@@ -10,6 +10,8 @@ CHAIN_LIMIT = 8
 """Records that are followed for one name."""
 _NAME = re.compile(r"(\*|[-_a-z0-9]{1,63})(\.[-_a-z0-9]{1,63})+")
 """Route 53 takes more, such as `#`, and these go into the machine's hosts file."""
+_RESERVED = re.compile(r"([^*]+\.)?(test|example|example\.(com|net|org))")
+"""Names that the internet never has (RFC 2606)."""
 
 
 def read() -> dict[str, str]:
@@ -43,3 +45,8 @@ def addresses(targets: Mapping[str, str], balancers: Mapping[str, str]) -> dict[
         return ""
 
     return {name: follow(name) for name in targets if _NAME.fullmatch(name)}
+
+
+def for_hosts_file(recorded: Mapping[str, str]) -> dict[str, str]:
+    """Returns the records that the machine may know. With others, a pod could take what the machine sends to any host."""
+    return {name: address for name, address in recorded.items() if address and _RESERVED.fullmatch(name)}
