@@ -102,3 +102,46 @@ async def test_no_other_name_gets_around_a_denial(box: RunningBox) -> None:
     ]
     for service, operation, params in calls:
         assert (await code_of(ann.call(service, operation, **params))).startswith("AccessDenied"), params
+
+
+async def test_a_bucket_that_asks_for_tls_and_encryption_takes_uploads_in_parts(box: RunningBox) -> None:
+    where, objects = {"Bucket": "one", "Key": "k"}, {"Resource": "arn:aws:s3:::one/*"}
+    conditions = (
+        {"NumericLessThan": {"s3:TlsVersion": 1.2}},
+        {"StringNotEquals": {"s3:x-amz-server-side-encryption": "aws:kms"}},
+        {"StringNotEquals": {"s3:x-amz-server-side-encryption-aws-kms-key-id": "ours"}},
+    )
+    denial = {"Effect": "Deny", "Principal": "*", "Action": "s3:PutObject", **objects}
+    document = policy(*({**denial, "Condition": each} for each in conditions))
+    await box.api.call("s3", "create_bucket", Bucket="one")
+    await box.api.call("s3", "put_bucket_policy", Bucket="one", Policy=document)
+    app = await user(box, "app", {"Action": ["s3:PutObject", "s3:GetObject"], **objects})
+    assert await code_of(app.call("s3", "create_multipart_upload", **where)) == "AccessDenied"
+    assert await code_of(app.call("s3", "get_object", **where)) == "AccessDenied"  # it may not list
+    assert await code_of((await user(box, "ann", EVERYTHING)).call("s3", "get_object", **where)) == "NoSuchKey"
+    begun = await app.call("s3", "create_multipart_upload", ServerSideEncryption="aws:kms", SSEKMSKeyId="ours", **where)
+    upload = where | {"UploadId": begun["UploadId"]}
+    part = await app.call("s3", "upload_part", PartNumber=1, Body=b"x", **upload)
+    parts = {"Parts": [{"PartNumber": 1, "ETag": part["ETag"]}]}
+    await app.call("s3", "complete_multipart_upload", MultipartUpload=parts, **upload)
+    assert await code_of(app.call("s3", "head_object", **where)) == ""
+
+
+async def test_one_topic_and_one_path_of_parameters_can_be_allowed(box: RunningBox) -> None:
+    ours, other = [(await box.api.call("sns", "create_topic", Name=name))["TopicArn"] for name in ("ours", "other")]
+    for name in ("/app/a", "/other/a"):
+        await box.api.call("ssm", "put_parameter", Name=name, Value="v", Type="String")
+    parameter = f"arn:aws:ssm:us-east-1:{ACCOUNT}:parameter"
+    app = await user(box, "app", {"Action": ["sns:Publish", "ssm:Get*"], "Resource": [ours, f"{parameter}/app/*"]})
+    calls: list[tuple[str, str, Any, bool]] = [
+        ("sns", "publish", {"TopicArn": ours, "Message": "m"}, True),
+        ("sns", "publish_batch", {"TopicArn": ours, "PublishBatchRequestEntries": [{"Id": "1", "Message": "m"}]}, True),
+        ("sns", "publish", {"TopicArn": ours, "TargetArn": other, "Message": "m"}, False),
+        ("ssm", "get_parameters", {"Names": ["/app/a:1", f"{parameter}/app/a"]}, True),
+        ("ssm", "get_parameters", {"Names": ["/app/a", "/other/a"]}, False),
+        ("ssm", "get_parameter", {"Name": f"{parameter}/other/a"}, False),
+        ("ssm", "get_parameters_by_path", {"Path": "/app/"}, True),
+        ("ssm", "get_parameters_by_path", {"Path": "/", "Recursive": True}, False),
+    ]
+    for service, operation, params, may in calls:
+        assert (await code_of(app.call(service, operation, **params)))[:12] == ("" if may else "AccessDenied"), params

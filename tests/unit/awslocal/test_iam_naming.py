@@ -24,7 +24,7 @@ def found(kind: str, name: str) -> str | None:
     return None if kind == "policy" else f"arn:aws:any:us-east-1:{ACCOUNT}:{kind}/{name}"
 
 
-@pytest.mark.parametrize("service", sorted(RULES.keys() - {"ssm"}))
+@pytest.mark.parametrize("service", sorted(RULES.keys() - {"ssm", "sns"}))
 def test_no_parameter_names_a_resource_unseen(service: str) -> None:
     model: Any = get_service_model(service)
     unseen, tried = list[str](), 0

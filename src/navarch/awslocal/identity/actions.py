@@ -58,7 +58,11 @@ S3_ACTIONS = {
 }
 S3_BY_VERSION = re.compile("(Get|Delete)Object(Acl|Tagging)?|PutObject(Acl|Tagging)")
 """Actions that have another name where a version is asked for."""
-S3_KEYS = {"ACL": "s3:x-amz-acl", "ServerSideEncryption": "s3:x-amz-server-side-encryption"}
+S3_KEYS = {
+    "ACL": "s3:x-amz-acl",
+    "ServerSideEncryption": "s3:x-amz-server-side-encryption",
+    "SSEKMSKeyId": "s3:x-amz-server-side-encryption-aws-kms-key-id",
+}
 IMPLIED = {
     "s3:PutObject": {
         "Tagging": "PutObjectTagging",
@@ -72,6 +76,7 @@ IMPLIED = {
     },
     "dynamodb:CreateTable": {"Tags": "TagResource", "ResourcePolicy": "PutResourcePolicy"},
     "sqs:CreateQueue": {"tags": "TagQueue"},
+    "ssm:PutParameter": {"Tags": "AddTagsToResource"},
     "secretsmanager:CreateSecret": {"Tags": "TagResource"},
     "ecr:CreateRepository": {"tags": "TagResource"},
     **{f"iam:Create{kind}": {"Tags": f"Tag{kind}"} for kind in ("User", "Role", "Policy")},
@@ -87,6 +92,14 @@ IN_TRANSACTION = {
 }
 PARTIQL = ("ExecuteStatement", "BatchExecuteStatement", "ExecuteTransaction")
 SECRET_REFERENCE = "/aws/reference/secretsmanager/"
+OF_PARAMETERS = {
+    **dict.fromkeys(("GetParameter", "GetParameterHistory", "PutParameter", "DeleteParameter"), "Name"),
+    **dict.fromkeys(("GetParameters", "DeleteParameters"), "Names"),
+    "GetParametersByPath": "Path",
+}
+"""Operations of SSM on parameters, and where each names them."""
+PARAMETER = re.compile(r"/?([\w./-]*)(:[\w.-]+)?", re.ASCII)
+"""A parameter's name, and its version or label."""
 PASSED_ROLES = {
     "CreateCluster": ("roleArn", "eks.amazonaws.com"),
     "CreateNodegroup": ("nodeRole", "eks.amazonaws.com"),
@@ -108,9 +121,13 @@ class Asked(NamedTuple):
     region: str
     params: Obj
     arn_of: Callable[[str, str], str | None]
-    """Finds the ARN of a `secret`, `user`, `role` or `group` by its name, which does not tell all of it; or of an `upload`."""
+    """Finds the ARN of a `secret`, `user`, `role` or `group` by its name, which does not tell all of it; or of an `upload`.
+
+    For `missing` and `BUCKET/KEY`, it finds the bucket if that has no such object."""
     own_arn: str | None = None
     """The ARN of what the call is about, where a part keeps it."""
+    begun_with: Obj = {}
+    """The encryption of the upload that the call goes on with, as parameters."""
 
     def arn(self, name: str) -> str:
         return f"arn:aws:{self.service}:{self.region}:{ACCOUNT}:{name}"
@@ -182,7 +199,8 @@ def _dynamodb(asked: Asked) -> Iterator[Need]:
 def _s3(asked: Asked) -> Iterator[Need]:
     def on(action: str, key: str, version: Any) -> Need:
         versioned = action.replace("Object", "ObjectVersion") if version and S3_BY_VERSION.fullmatch(action) else action
-        context = {known: (params[name],) if name in params else () for name, known in S3_KEYS.items()}
+        given = {**params, **asked.begun_with}
+        context = {known: (given[name],) if given.get(name) else () for name, known in S3_KEYS.items()}
         return Need(f"s3:{versioned}", f"arn:aws:s3:::{key}", context)
 
     params, action = asked.params, S3_ACTIONS.get(asked.operation, asked.operation)
@@ -195,6 +213,9 @@ def _s3(asked: Asked) -> Iterator[Need]:
         yield on(action, f"{params['Bucket']}/{params['Key']}", params.get("VersionId"))
         if "UploadId" in params and (begun := asked.arn_of("upload", f"{params['Bucket']}/{params['UploadId']}")):
             yield on(action, begun.removeprefix("arn:aws:s3:::"), None)  # moto goes by the ID, whatever the key
+        if action == "GetObject" and (bucket := asked.arn_of("missing", f"{params['Bucket']}/{params['Key']}")):
+            # Only who may list the bucket is told that an object is not there.
+            yield Need("s3:ListBucket", bucket, {"s3:prefix": (params["Key"],), "s3:delimiter": ()})
     else:
         context = {f"s3:{name.lower()}": (params[name],) if name in params else () for name in ("Prefix", "Delimiter")}
         yield Need(f"s3:{action}", f"arn:aws:s3:::{params['Bucket']}", context)
@@ -237,11 +258,23 @@ def _secrets(asked: Asked) -> Iterator[Need]:
 
 def _ssm(asked: Asked) -> Iterator[Need]:
     """Some names of parameters stand for secrets."""
-    yield asked.on(None)
+    named = asked.params.get(OF_PARAMETERS.get(asked.operation, "")) or [None]
+    for name in named if isinstance(named, list) else [named]:
+        found = name and PARAMETER.fullmatch(name.removeprefix(asked.arn("parameter")))
+        yield asked.on(asked.arn(f"parameter/{found[1]}") if found else None)
     for name in (asked.params.get("Name"), *(asked.params.get("Names") or ())):
         if isinstance(name, str) and SECRET_REFERENCE in name:
             secret = name.partition(SECRET_REFERENCE)[2]  # with a colon, moto reads it in more than one way
             yield Need("secretsmanager:GetSecretValue", None if ":" in secret else asked.arn_of("secret", secret))
+
+
+def _sns(asked: Asked) -> Iterator[Need]:
+    if asked.operation not in ("Publish", "PublishBatch"):
+        yield asked.on(None)
+        return
+    for name in ("TopicArn", "TargetArn", "PhoneNumber"):
+        if name in asked.params:
+            yield Need("sns:Publish", None if name == "PhoneNumber" else asked.written(asked.params[name]))
 
 
 def _ecr(asked: Asked) -> Iterator[Need]:
@@ -312,6 +345,7 @@ RULES: dict[str, Callable[[Asked], Iterator[Need]]] = {
     "sqs": _sqs,
     "secretsmanager": _secrets,
     "ssm": _ssm,
+    "sns": _sns,
     "ecr": _ecr,
     "eks": _eks,
     "iam": _iam,

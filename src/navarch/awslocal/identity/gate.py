@@ -87,6 +87,8 @@ class Gate(Part):
             "aws:resourceaccount": (ACCOUNT,),
             "aws:sourceip": (request.connection.peer_address[0],),
             "aws:securetransport": ("true",),  # the box stands for endpoints that have TLS
+            "s3:tlsversion": ("1.3",),
+            "aws:viaawsservice": ("false",),
             "aws:multifactorauthpresent": (),
         }
 
@@ -120,6 +122,8 @@ def _judge(caller: Principal, call: Call, context: Context, own_arn: str | None)
     asked = actions.Asked(
         call.service, call.operation, call.region, call.params, partial(principals.arn_of, call.region), own_arn
     )
+    if call.service == "s3":
+        asked = asked._replace(begun_with=principals.begun_with(call.params))
     for need in actions.needs(asked):
         question = Question(need.action, need.resource, {**context, **need.context})
         if why := resource_policies.refusal(caller, question, call.region):

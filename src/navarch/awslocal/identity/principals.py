@@ -10,6 +10,7 @@ from navarch.awslocal.identity.policy import Question, Verdict, evaluate
 from navarch.awslocal.identity.sessions import Session
 from navarch.awslocal.interface import ACCOUNT
 from navarch.cluster.aws.identity.access import canonical
+from navarch.machinery.types import Obj
 
 AWS_MANAGED = "arn:aws:iam::aws:policy/"
 THE_ACCOUNT = frozenset((("AWS", ACCOUNT), ("AWS", f"arn:aws:iam::{ACCOUNT}:root")))
@@ -56,6 +57,7 @@ class Principal:
         return {
             "aws:principalarn": (self.arn,),
             "aws:principalaccount": (ACCOUNT,),
+            "aws:principalisawsservice": ("false",),
             "aws:principaltype": ("AssumedRole" if self.is_role else "User",),
             "aws:userid": (self.user_id,),
             "aws:username": () if self.is_role else (self.name,),
@@ -163,14 +165,32 @@ def audiences_of(provider: str) -> list[str] | None:
     return None if found is None else list(found.client_id_list or ())
 
 
-def arn_of(region: str, kind: str, name: str) -> str | None:
-    """Finds a secret, user, role or group by its name, and the object of an upload by `BUCKET/ID`."""
-    if kind == "upload":
-        from moto.s3.models import s3_backends
+def _bucket(name: str) -> Any:
+    from moto.s3.models import s3_backends
 
-        bucket, _, upload = name.partition("/")
-        uploads: Any = getattr(s3_backends[ACCOUNT]["aws"].buckets.get(bucket), "multiparts", {})
-        return f"arn:aws:s3:::{bucket}/{uploads[upload].key_name}" if upload in uploads else None
+    return s3_backends[ACCOUNT]["aws"].buckets.get(name)
+
+
+def _upload(bucket: str, upload: str) -> Any:
+    uploads: Any = getattr(_bucket(bucket), "multiparts", {})
+    return uploads.get(upload)
+
+
+def begun_with(params: Obj) -> Obj:
+    """Returns the encryption of the upload that a call of S3 names: its parts do not say it again."""
+    found = _upload(params.get("Bucket", ""), params["UploadId"]) if "UploadId" in params else None
+    return {"ServerSideEncryption": found.sse_encryption, "SSEKMSKeyId": found.kms_key_id} if found else {}
+
+
+def arn_of(region: str, kind: str, name: str) -> str | None:
+    """Finds a secret, user, role or group by its name, an upload's object by `BUCKET/ID`, and the bucket of a missing object."""
+    bucket, _, rest = name.partition("/")
+    if kind == "upload":
+        upload = _upload(bucket, rest)
+        return f"arn:aws:s3:::{bucket}/{upload.key_name}" if upload else None
+    if kind == "missing":
+        holder = _bucket(bucket)
+        return f"arn:aws:s3:::{bucket}" if holder and rest not in holder.keys else None
     if kind == "secret":
         from moto.secretsmanager.models import secretsmanager_backends
 
