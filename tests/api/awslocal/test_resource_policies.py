@@ -7,6 +7,7 @@ from collections.abc import AsyncIterator
 from typing import Any
 
 import pytest
+from botocore.exceptions import ClientError
 from tests.support.aws import RunningBox, running_box
 from tests.support.iam import IAM, Somebody, code_of, fetch, policy
 
@@ -145,3 +146,24 @@ async def test_one_topic_and_one_path_of_parameters_can_be_allowed(box: RunningB
     ]
     for service, operation, params, may in calls:
         assert (await code_of(app.call(service, operation, **params)))[:12] == ("" if may else "AccessDenied"), params
+
+
+async def test_a_refusal_says_what_the_box_cannot_tell(box: RunningBox) -> None:
+    own_rows = {"Condition": {"ForAllValues:StringEquals": {"dynamodb:LeadingKeys": "a"}}}
+    rights = (
+        {"Action": "dynamodb:GetItem", "Resource": "*", **own_rows},
+        {"Action": "kms:*", "Resource": "arn:aws:kms:*:*:key/k"},
+    )
+    app = await user(box, "app", *rights)
+    with pytest.raises(ClientError, match="does not have the condition key dynamodb:LeadingKeys"):
+        await app.call("dynamodb", "get_item", TableName="one", Key={"id": {"S": "a"}})
+    with pytest.raises(ClientError, match="cannot tell this call's resource"):
+        await app.call("kms", "describe_key", KeyId="k")
+    with pytest.raises(ClientError, match=r"allows the dynamodb:Scan action$"):
+        await app.call("dynamodb", "scan", TableName="one")
+
+
+async def test_a_queue_with_nonsense_for_a_policy_harms_no_other(box: RunningBox) -> None:
+    await box.admin.call("sqs", "create_queue", QueueName="odd", Attributes={"Policy": "[]"})
+    await box.admin.call("sqs", "create_queue", QueueName="other")
+    await box.admin.call("sqs", "delete_queue", QueueUrl="odd")

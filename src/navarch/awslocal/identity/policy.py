@@ -54,6 +54,20 @@ def evaluate(documents: Iterable[str], question: Question) -> Verdict:
     return verdict
 
 
+def doubt(documents: Iterable[str], question: Question) -> str:
+    """Returns a remark on what the box lacks to tell whether a statement applies; "" where it lacks nothing."""
+    try:
+        unsure = [each for document in documents for each in _statements(document) if _applies(each, question) is None]
+        keys = {key for each in unsure for keys in each.get("Condition", {}).values() for key in keys}
+    except (ValueError, KeyError, TypeError, AttributeError):
+        return " (the box cannot read the policy)"
+    if unknown := sorted(key for key in keys if _values(question.context, key.lower()) is None):
+        return f" (AWS may allow it: the box does not have the condition key {unknown[0]})"
+    if unsure and question.resource is None:
+        return " (AWS may allow it: the box cannot tell this call's resource)"
+    return ""
+
+
 @lru_cache(maxsize=256)
 def _statements(document: str) -> list[Obj]:
     return _list(orjson.loads(document)["Statement"])

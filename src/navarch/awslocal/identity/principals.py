@@ -6,7 +6,7 @@ import json
 from dataclasses import dataclass, field, replace
 from typing import Any, NamedTuple
 
-from navarch.awslocal.identity.policy import Question, Verdict, evaluate
+from navarch.awslocal.identity.policy import Question, Verdict, doubt, evaluate
 from navarch.awslocal.identity.sessions import Session
 from navarch.awslocal.interface import ACCOUNT
 from navarch.cluster.aws.identity.access import canonical
@@ -78,10 +78,12 @@ class Principal:
         verdicts = {kind: evaluate(documents, question) for kind, documents in layers.items()}
         for kind, verdict in verdicts.items():
             if verdict is Verdict.DENIED:
-                return f"with an explicit deny in {'an' if kind[0] == 'i' else 'a'} {kind}"
+                return (
+                    f"with an explicit deny in {'an' if kind[0] == 'i' else 'a'} {kind}{doubt(layers[kind], question)}"
+                )
         for kind, verdict in verdicts.items():
             if verdict is not Verdict.ALLOWED and not (unbounded or (trusted and kind == "identity-based policy")):
-                return f"because no {kind} allows the {question.action} action"
+                return f"because no {kind} allows the {question.action} action{doubt(layers[kind], question)}"
         return ""
 
 

@@ -9,7 +9,7 @@ import importlib
 from collections.abc import Callable, Iterable
 from typing import Any
 
-from navarch.awslocal.identity.policy import Question, Verdict, evaluate
+from navarch.awslocal.identity.policy import Question, Verdict, doubt, evaluate
 from navarch.awslocal.identity.principals import THE_ACCOUNT, Principal
 from navarch.awslocal.interface import ACCOUNT
 from navarch.cluster.aws.box import ADMINISTRATOR
@@ -22,7 +22,7 @@ UNLOCKING = {
 """The box has no root user to take away a policy that locks everybody out, so its administrator may."""
 KEPT: dict[str, Callable[[Any], Iterable[tuple[str, Any]]]] = {
     "s3": lambda s3: ((name, each.policy) for name, each in s3.buckets.items()),
-    "sqs": lambda sqs: ((name, each.policy) for name, each in sqs.queues.items()),
+    "sqs": lambda sqs: ((name, _of_queue(each)) for name, each in sqs.queues.items()),
     "ecr": lambda ecr: ((name, each.policy) for name, each in ecr.repositories.items()),
     "secretsmanager": lambda secrets: (
         (HOLDER["secretsmanager"](each.arn.split(":", 5)[5]), getattr(each, "source", each).policy)
@@ -58,9 +58,18 @@ def refusal(caller: Principal, question: Question, region: str) -> str:
         evaluate(documents, full._replace(principals=names)) for names in (itself, own, own | THE_ACCOUNT)
     )
     if Verdict.DENIED in (named, in_account):  # a NotPrincipal that has only the account spares nobody
-        return "with an explicit deny in a resource-based policy"
+        remark = doubt(documents, full._replace(principals=own | THE_ACCOUNT))
+        return f"with an explicit deny in a resource-based policy{remark}"
     trusted = named is Verdict.ALLOWED and question.resource is not None  # to name the account leaves it to IAM
     return caller.refusal(question, trusted, unbounded=trusted and as_itself is Verdict.ALLOWED)
+
+
+def _of_queue(queue: Any) -> str | None:
+    """Returns a queue's policy. moto keeps any JSON for one, and then fails to read what is no object."""
+    try:
+        return queue.policy
+    except AttributeError:
+        return None
 
 
 def _documents(question: Question, region: str) -> list[str]:
