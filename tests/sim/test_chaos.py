@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import os
+import subprocess
+import sys
 
 import pytest
 
@@ -21,8 +23,7 @@ ONCE_BROKEN = (1, 3, 37, 44, 95, 466)
 @pytest.mark.slow
 @pytest.mark.timeout(600)
 @pytest.mark.parametrize("first", range(0, RUNS, BATCH))
-def test_promises_are_kept(first: int, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setenv("PYTHONHASHSEED", "1")  # a run with a twin also depends on the order of sets
+def test_promises_are_kept(first: int) -> None:
     seeds = range(first, min(first + BATCH, RUNS))
     told: list[str] = []
     for report in simulate_many(seeds, processes=os.cpu_count() or 1):
@@ -40,6 +41,13 @@ def test_a_run_can_be_had_again() -> None:
     first, again, other = simulate(4, chaos=60), simulate(4, chaos=60), simulate(5, chaos=60)
     assert (first.digest, first.log, first.writes) == (again.digest, again.log, again.writes)
     assert first.digest != other.digest
+
+
+def test_a_run_is_the_same_whatever_order_sets_have() -> None:
+    """Seed 4 has a twin, and there the controllers find several nodes at once."""
+    command = [sys.executable, "-c", "from navarch.sim.chaos import simulate; print(simulate(4, chaos=20))"]
+    one, other = (subprocess.check_output(command, env={**os.environ, "PYTHONHASHSEED": order}) for order in "12")
+    assert b"digest=" in one and one == other
 
 
 def test_broken_promises_are_seen(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -270,7 +270,7 @@ class Executor:
             return
 
         def late() -> None:
-            lagging = set(waiting.values())
+            lagging = dict.fromkeys(waiting.values())
             waiting.clear()
             for informer in lagging:
                 log.warning("the cache of %s lags behind a write: listing anew", informer.resource.plural)

@@ -135,7 +135,8 @@ class ControllerLoop(Generic[T]):
 
     def _handler(self, watch: Watch) -> Any:
         def handle(old: Obj | None, new: Obj | None) -> None:
-            for key in watch.keys(old, new, self._caches):
+            keys = watch.keys(old, new, self._caches)
+            for key in sorted(keys) if isinstance(keys, (set, frozenset)) else keys:  # a set's order is by chance
                 self.queue.add(key)
 
         return handle

@@ -180,7 +180,7 @@ class InvariantChecker:
             )
         for name, replicas in expected.stateful_sets.items():
             found += self._counts("apps/statefulsets", name, replicas, "replicas", "updatedReplicas", "readyReplicas")
-        for name in expected.daemon_sets:
+        for name in sorted(expected.daemon_sets):
             found += self._counts(
                 "apps/daemonsets",
                 name,
@@ -200,11 +200,11 @@ class InvariantChecker:
                     found.append(f"job {name} counts {counted} pods, of {were}")
         for name, selector in expected.services.items():
             found += self._endpoints(name, selector)
-        for name in expected.gone:
+        for name in sorted(expected.gone):
             left = [key for objects in self._objects.values() for key in objects if key.startswith(name + "/")]
             if left or name in self._objects["core/namespaces"]:
                 found.append(f"namespace {name} is still there, with {left}")
-        return [*found, *self._nodes_at_rest(expected.nodes), *self._pods_at_rest()]
+        return [*found, *self._nodes_at_rest(sorted(expected.nodes)), *self._pods_at_rest()]
 
     def _nodes_at_rest(self, names: Iterable[str]) -> Iterable[str]:
         for name in names:
