@@ -173,7 +173,7 @@ def _slice_keys(old: Obj | None, new: Obj | None, caches: Caches) -> Iterable[Ke
     if old is not None and new is not None and _told(old) == _told(new):
         return ()
     pools = {_pool_of(one) for one in (old, new) if one is not None and any(_told(one)[1].values())}
-    return [key for pool in pools for claim in caches[CLAIMS].by_index(POOL, pool) for key in pods_of_claim(claim)]
+    return {key for pool in pools for claim in caches[CLAIMS].by_index(POOL, pool) for key in pods_of_claim(claim)}
 
 
 def _rule_keys(old: Obj | None, new: Obj | None, caches: Caches) -> Iterable[Key]:

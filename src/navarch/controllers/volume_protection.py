@@ -141,12 +141,12 @@ def _freed(old: Obj | None, new: Obj | None, caches: Caches) -> Iterable[Key]:
     """The claims of pods that went, and of those whose end has come so far that it may free them."""
     gone = old is not None and (new is None or objects.uid_of(new) != objects.uid_of(old))
     pods = [pod for pod in ((old if gone else None), new) if pod is not None]
-    return [
+    return {
         Key(pod["metadata"]["namespace"], name)
         for pod in pods
         if pod is not new or objects.is_deleting(pod)
         for name in claims_of(pod)
-    ]
+    }
 
 
 def _touched(old: Obj | None, new: Obj | None, caches: Caches) -> Iterable[Key]:
@@ -159,7 +159,7 @@ def _touched(old: Obj | None, new: Obj | None, caches: Caches) -> Iterable[Key]:
     ):
         return _freed(old, new, caches)
     pods = [pod for pod in (old, new) if pod is not None]
-    return [Key(pod["metadata"]["namespace"], name) for pod in pods for name in claims_of(pod)]
+    return {Key(pod["metadata"]["namespace"], name) for pod in pods for name in claims_of(pod)}
 
 
 class VolumeProtectionController:

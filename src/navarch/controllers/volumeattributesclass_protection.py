@@ -58,4 +58,4 @@ class AttributesClassProtectionController:
 def _users(old: Obj | None, new: Obj | None, caches: Caches) -> Iterable[Key]:
     """Classes that are used no more."""
     before, after = (classes_of(obj) if obj is not None else set[str]() for obj in (old, new))
-    return [Key("", name) for name in before - after]
+    return {Key("", name) for name in before - after}

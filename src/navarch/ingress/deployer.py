@@ -66,9 +66,9 @@ class Deployer:
         """Returns what `observe` reads. The keys are those of owners."""
         owners = OWNERS[owner_kind]
 
-        def keys(resource: Resource, old: Obj | None, new: Obj | None, caches: Caches) -> list[Key]:
+        def keys(resource: Resource, old: Obj | None, new: Obj | None, caches: Caches) -> set[Key]:
             names = {name for obj in (old, new) if obj for name in _proxy_of(resource, obj)}
-            return [key_of(owner) for name in names for owner in caches[owners].by_index(_BY_PROXY, name)]
+            return {key_of(owner) for name in names for owner in caches[owners].by_index(_BY_PROXY, name)}
 
         def indexed(resource: Resource, **more: Any) -> Watch:
             return Watch(resource, partial(keys, resource), {_BY_PROXY: partial(_proxy_of, resource)}, **more)
