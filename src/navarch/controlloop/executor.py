@@ -31,6 +31,7 @@ from navarch.controlloop.plan import (
     RecordEvent,
     Run,
     Update,
+    describe,
 )
 from navarch.machinery.clock import World
 from navarch.machinery.errors import StatusError
@@ -38,6 +39,8 @@ from navarch.machinery.types import Key, Obj, key_of
 
 SETTLE_SECONDS = 10.0
 """How long caches may lag behind a write before they are distrusted and listed anew."""
+FAILURES_NAMED = 5
+"""Of a plan that keeps going, so many failures are named; the rest are counted."""
 log = logging.getLogger(__name__)
 
 
@@ -53,6 +56,8 @@ class Written(NamedTuple):
 @dataclass(slots=True)
 class Outcome:
     error: Exception | None = None
+    failures: list[tuple[Action, Exception]] = field(default_factory=list)
+    """The actions that `error` comes from, each with its own."""
     quiet: bool = False
     """The plan ended early and there is no use in trying again."""
     writes: list[Written] = field(default_factory=list)
@@ -60,6 +65,15 @@ class Outcome:
     """The plan's."""
     rebased: dict[tuple[Resource, Key, str], str] = field(default_factory=dict)
     """resourceVersion after our write, by object and the one before: a plan may write one object several times."""
+
+    def explain(self) -> str:
+        """Says which actions failed, and why."""
+        named = [
+            f"{describe(action)}: {str(error) or type(error).__name__}"
+            for action, error in self.failures[:FAILURES_NAMED]
+        ]
+        more = len(self.failures) - len(named)
+        return "; ".join([*named, f"and {more} more"] if more else named)
 
 
 def is_conflict(error: Exception) -> bool:
@@ -91,21 +105,19 @@ class Executor:
     async def run(self, plan: Plan, failed: Callable[[Exception], Plan] | None = None) -> Outcome:
         """`failed` says what to write about a plan that failed; conflicts are not worth a word."""
         outcome = Outcome(gather=plan.debounce)
-        errors: list[Exception] = []
         for _, group in itertools.groupby(plan.actions, _kin):
             actions = list(group)
             batches = _slow_start(actions) if plan.parallel else ([action] for action in actions)
             for batch in batches:
                 await self._batch(batch, outcome)
-                if plan.keep_going and outcome.error is not None:
-                    errors.append(outcome.error)
+                if plan.keep_going:
                     outcome.error = None
                 if outcome.error is not None or outcome.quiet:
                     break
             if outcome.error is not None or outcome.quiet:
                 break
-        if errors:
-            outcome.error = ExceptionGroup(f"{len(errors)} actions failed", errors)
+        if plan.keep_going and outcome.failures:
+            outcome.error = ExceptionGroup(outcome.explain(), [error for _, error in outcome.failures])
         if outcome.error is not None and failed is not None and not is_conflict(outcome.error):
             last = await self.run(failed(outcome.error))
             outcome.writes.extend(last.writes)
@@ -116,12 +128,13 @@ class Executor:
             results: list[BaseException | None] = [await self._guarded(batch[0], outcome)]
         else:
             results = await asyncio.gather(*(self._guarded(action, outcome) for action in batch))
-        for error in results:
+        for action, error in zip(batch, results, strict=True):
             if isinstance(error, Exception) and outcome.error is None:
                 if is_terminating_namespace(error):
                     outcome.quiet = True
                 else:
                     outcome.error = error
+                    outcome.failures.append((action, error))
 
     async def _guarded(self, action: Action, outcome: Outcome) -> Exception | None:
         report = action.report if isinstance(action, Create | Delete) else None

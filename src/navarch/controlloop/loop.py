@@ -191,7 +191,7 @@ class ControllerLoop(Generic[T]):
         if outcome.error is None:
             self._succeeded(key, plan)
         else:
-            self._failed(key, outcome.error)
+            self._failed(key, outcome.error, outcome.explain())
         return outcome
 
     def _observe(self, key: Key) -> T | None:
@@ -214,13 +214,13 @@ class ControllerLoop(Generic[T]):
         if plan.requeue_after is not None:
             self.queue.add_after(key, max(plan.requeue_after, 0.001))
 
-    def _failed(self, key: Key, error: Exception) -> None:
+    def _failed(self, key: Key, error: Exception, explained: str = "") -> None:
         if is_conflict(error) or _is_gone(error):
             # Whatever was written about changed or went away meanwhile: the caches will tell, and it is decided anew.
             self.metrics.conflicts += 1
         else:
             self.metrics.errors += 1
-            log.warning("%s: %s: %s", self.name, key, error, exc_info=not _is_answer(error))
+            log.warning("%s: %s: %s", self.name, key, explained or error, exc_info=not _is_answer(error))
         last = self._why.get(key)
         self._remember(key, Why(self._world.now(), last.reasons if last else (), str(error)))
         self.queue.add_rate_limited(key, SERVER_BACKOFF_LAST if _is_servers(error) else BACKOFF_LAST)

@@ -14,7 +14,7 @@ from dataclasses import dataclass, field
 from typing import Any, Generic, Literal, Protocol, TypeAlias, TypeVar
 
 from navarch.client.interface import PatchType, Resource
-from navarch.machinery.types import Key, Obj
+from navarch.machinery.types import Key, Obj, key_of
 
 
 @dataclass(frozen=True, slots=True)
@@ -108,6 +108,25 @@ class Run:
 Action: TypeAlias = "Create | Update | Patch | Delete | DeleteCollection | Evict | RecordEvent | Run"
 
 
+def describe(action: Action) -> str:
+    """Names an action for a log. It leaves out bodies and arguments, which may hold secrets."""
+    match action:
+        case Create(resource, obj) | Update(resource, obj):
+            meta: Obj = obj.get("metadata") or {}
+            key = Key(meta.get("namespace", ""), meta.get("name") or meta.get("generateName", ""))
+            return f"{type(action).__name__.lower()} {resource.plural} {key}"
+        case Patch(resource, key) | Delete(resource, key):
+            return f"{type(action).__name__.lower()} {resource.plural} {key}"
+        case DeleteCollection(resource, namespace):
+            return f"delete all {resource.plural} in {namespace}"
+        case Evict(pod):
+            return f"evict {key_of(pod)}"
+        case RecordEvent(reason=reason):
+            return f"record the event {reason}"
+        case Run(name):
+            return name
+
+
 @dataclass(slots=True)
 class Plan:
     """Actions run in order; the first that fails ends the plan and the key is retried with back-off (actions before it
@@ -151,7 +170,8 @@ class Caches(Protocol):
 @dataclass(frozen=True, slots=True)
 class Watch:
     """A resource the controller reads. `keys` maps a changed object (old and new states; None when there is none) to
-    the keys to reconcile; `indexes` name further look-ups: index name -> function from object to values."""
+    the keys to reconcile, which are queued in their order, or sorted if they are a set. `indexes` name further look-ups:
+    index name -> function from object to values."""
 
     resource: Resource
     keys: Callable[[Obj | None, Obj | None, Caches], Iterable[Key]]

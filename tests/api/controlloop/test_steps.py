@@ -112,21 +112,31 @@ async def test_what_no_cache_has_is_asked_for_and_memory_ends_with_its_object(
     await holds(lambda: not copier.copied)
 
 
-async def test_a_failure_is_told_and_what_follows_it_is_not_done(running: tuple[ApiServer, Copier]) -> None:
+async def test_a_failure_is_told_and_what_follows_it_is_not_done(
+    running: tuple[ApiServer, Copier], caplog: pytest.LogCaptureFixture
+) -> None:
     client, copier = running[0].system, running[1]
     await client.create(CONFIG_MAPS, {"metadata": {"name": "b-copy"}}, NS)
     await client.create(CONFIG_MAPS, {"metadata": {"name": "b"}, "data": {"of": "s"}}, NS)
     assert "already exists" in (await found(client, "told"))["error"]
     assert not copier.copied
+    await holds(
+        lambda: 'default/b: create configmaps default/b-copy: configmaps "b-copy" already exists' in caplog.text
+    )
 
 
-async def test_a_plan_that_keeps_going_tries_everything(running: tuple[ApiServer, Copier]) -> None:
+async def test_a_plan_that_keeps_going_tries_everything(
+    running: tuple[ApiServer, Copier], caplog: pytest.LogCaptureFixture
+) -> None:
     client, copier = running[0].system, running[1]
     await client.create(CONFIG_MAPS, {"metadata": {"name": "x"}}, NS)
     await client.create(CONFIG_MAPS, {"metadata": {"name": "c"}, "data": {"of": "s", "names": "x y BAD z"}}, NS)
     assert await found(client, "z") == {"is": "eA=="}
-    assert (await found(client, "told"))["error"].startswith("ExceptionGroup('2 actions failed'")
+    assert (await found(client, "told"))["error"].startswith("ExceptionGroup(")
     assert copier.copied == {Key(NS, "c"): 4}
+    both = 'default/c: create configmaps default/x: configmaps "x" already exists; create configmaps default/BAD: '
+    await holds(lambda: both in caplog.text)
+    assert "eA==" not in caplog.text
 
 
 def test_a_plan_can_be_printed_and_compared() -> None:
