@@ -241,11 +241,34 @@ def _take(found: Found, step: str | int, mine: Found) -> None:
 
 
 def _object_walk(schema: Schema, pending: dict[Schema, Walk]) -> Walk:
-    """The hot closure. `plan` says of a field what is usual: a plain scalar's type (not zero: it stays as it is), or the
-    walk of a container (not empty: it stays, changed in place). All else is looked at in full."""
+    """Returns the walk of an object. Its tables are filled after it is in `pending`: schemas recurse."""
     plan: dict[str, Any] = {}
     others: dict[str, tuple[Walk, int]] = {}
     always: list[tuple[str, Callable[[], Any]]] = []
+    walk = pending[schema] = _fields_walk(schema, plan, others, always)
+    for name, field in schema.fields.items():
+        node = field.schema
+        run = _walk_of(node, pending)
+        written_null = field.presence == "always" and node.type in ("list", "map")
+        others[name] = (run, _OMIT if written_null else _PRESENCE[field.presence])
+        if node.type == "scalar":
+            plan[name] = _PLAIN.get(node.scalar)
+        else:
+            plan[name] = run
+        if field.presence == "always":
+            zero = None if written_null else _zero_of(node, pending)
+            always.append((name, zero or _null))
+    return walk
+
+
+def _fields_walk(
+    schema: Schema,
+    plan: dict[str, Any],
+    others: dict[str, tuple[Walk, int]],
+    always: list[tuple[str, Callable[[], Any]]],
+) -> Walk:
+    """The hot closure. `plan` says of a field what is usual: a plain scalar's type (not zero: it stays as it is), or the
+    walk of a container (not empty: it stays, changed in place). All else is looked at in full."""
     look_up = plan.get
     struct = schema.name.rpartition(".")[2]
     go_type = _go_type(schema)
@@ -298,17 +321,4 @@ def _object_walk(schema: Schema, pending: dict[Schema, Walk]) -> Walk:
             found.extend(mine)
         return tree
 
-    pending[schema] = walk
-    for name, field in schema.fields.items():
-        node = field.schema
-        run = _walk_of(node, pending)
-        written_null = field.presence == "always" and node.type in ("list", "map")
-        others[name] = (run, _OMIT if written_null else _PRESENCE[field.presence])
-        if node.type == "scalar":
-            plan[name] = _PLAIN.get(node.scalar)
-        else:
-            plan[name] = run
-        if field.presence == "always":
-            zero = None if written_null else _zero_of(node, pending)
-            always.append((name, zero or _null))
     return walk

@@ -174,12 +174,23 @@ def _text_of_bytes(data: bytes) -> str:
 
 # -- reading
 
+_Reading = tuple[int, str, Any, bool]
+"""How a field is read: its kind, its name (none if it is inline), what reads its parts, and whether it repeats."""
+
 
 def _reader_of(tables: Tables, message: str, special: Special | None) -> Read:
     """The closure that reads a message. `by_tag` is filled after it is known by name: messages recurse."""
-    by_tag: dict[int, tuple[int, str, Any, bool]] = {}
-    look_up = by_tag.get
-    as_text = tables.text_bytes
+    by_tag: dict[int, _Reading] = {}
+    read = _plain_reader(by_tag.get, tables.text_bytes)
+    whole = read if special is None else _special_reader(special, read)
+    tables._readers[message] = whole  # pyright: ignore[reportPrivateUsage]
+    for field in tables.fields(message):
+        _add_reader(tables, field, by_tag)
+    return whole
+
+
+def _plain_reader(look_up: Callable[[int], _Reading | None], as_text: bool) -> Read:
+    """Returns the loop over a message's fields. It is hot: what is usual is read in place, without a call."""
 
     def read(data: bytes, at: int, end: int, depth: int) -> Obj:
         if depth > MAX_DEPTH:
@@ -197,9 +208,7 @@ def _reader_of(tables: Tables, message: str, special: Special | None) -> Read:
             found = look_up(tag)
             wire = tag & 7
             if found is None:
-                if tag < 8:
-                    raise ValueError(f"proto: illegal tag {tag >> 3}")
-                at = _skip(data, at, wire, end)
+                at = _skip_unknown(data, at, tag, end)
                 continue
             kind, name, below, repeated = found
             value: Any
@@ -212,24 +221,21 @@ def _reader_of(tables: Tables, message: str, special: Special | None) -> Read:
                         at += 1
                     else:
                         length, at = _varint(data, at - 1)
-                stop = at + length
-                if stop > end:
+                start, at = at, at + length
+                if at > end:
                     raise ValueError("unexpected EOF")
                 if kind == _STRING:
-                    value = data[at:stop].decode()
+                    value = data[start:at].decode()
                 elif kind == _MESSAGE:
-                    value = below(data, at, stop, depth + 1)
+                    value = below(data, start, at, depth + 1)
                 elif kind == _MAP:
-                    _read_entry(tree.setdefault(name, {}), below, data, at, stop, depth)
-                    at = stop
+                    _read_entry(tree.setdefault(name, {}), below, data, start, at, depth)
                     continue
                 elif kind == _BYTES:
-                    value = _text_of_bytes(data[at:stop]) if as_text else data[at:stop]
+                    value = _text_of_bytes(data[start:at]) if as_text else data[start:at]
                 else:
-                    tree.setdefault(name, []).extend(_packed(kind, data, at, stop))
-                    at = stop
+                    tree.setdefault(name, []).extend(_packed(kind, data, start, at))
                     continue
-                at = stop
             elif wire == 0:
                 value = data[at]
                 at += 1
@@ -244,20 +250,21 @@ def _reader_of(tables: Tables, message: str, special: Special | None) -> Read:
                 at += 8
             if repeated:
                 tree.setdefault(name, []).append(value)
-            elif name:
-                if value is not None:
-                    tree[name] = value
-            else:
+            elif not name:
                 tree.update(value)
+            elif value is not None:
+                tree[name] = value
         if at > end:
             raise ValueError("unexpected EOF")
         return tree
 
-    whole = read if special is None else _special_reader(special, read)
-    tables._readers[message] = whole  # pyright: ignore[reportPrivateUsage]
-    for field in tables.fields(message):
-        _add_reader(tables, field, by_tag)
-    return whole
+    return read
+
+
+def _skip_unknown(data: bytes, at: int, tag: int, end: int) -> int:
+    if tag < 8:
+        raise ValueError(f"proto: illegal tag {tag >> 3}")
+    return _skip(data, at, tag & 7, end)
 
 
 def _special_reader(special: Special, plain: Read) -> Read:
@@ -267,7 +274,7 @@ def _special_reader(special: Special, plain: Read) -> Read:
     return read
 
 
-def _add_reader(tables: Tables, field: _Field, by_tag: dict[int, tuple[int, str, Any, bool]]) -> None:
+def _add_reader(tables: Tables, field: _Field, by_tag: dict[int, _Reading]) -> None:
     below = tables.reader(field.type) if field.kind == _MESSAGE else None
     base = field.number << 3
     if field.mapped:
