@@ -7,7 +7,7 @@ import ipaddress
 import tempfile
 from collections.abc import Callable
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 import click
 
@@ -19,8 +19,41 @@ if TYPE_CHECKING:
     from navarch.api.features import Features
     from navarch.apiserver.config import ApiServerConfig
     from navarch.cluster.apiserver_files import AccessFiles
+    from navarch.cluster.controlplane import ServingConfig
     from navarch.cluster.pki import Paths
     from navarch.store.engines import StoreAddress
+
+
+class Options(NamedTuple):
+    """The values of the command's options."""
+
+    data_dir: Path | None
+    store: str | None
+    bind_address: str
+    secure_port: int
+    api_processes: int
+    etcd_socket: Path | None
+    service_cluster_ip_range: str
+    advertise_address: str
+    kubeconfig: Path | None
+    client_ca_file: Path | None
+    tls_cert_file: Path | None
+    tls_private_key_file: Path | None
+    service_account_signing_key_file: Path | None
+    service_account_issuer: str
+    authorization_mode: str
+    controllers: bool
+    scheduler: bool
+    nodes: int
+    access: Callable[[Path | None], AccessFiles]
+    enable_priority_and_fairness: bool
+    max_requests_inflight: int
+    max_mutating_requests_inflight: int
+    history_seconds: float
+    history_megabytes: int
+    feature_gates: str
+    runtime_config: str
+    kubernetes_version: str
 
 
 @click.command("apiserver")
@@ -120,35 +153,7 @@ if TYPE_CHECKING:
     show_default=True,
     help="Hollow nodes: pods bound to them get ready without a container.",
 )
-def command(
-    data_dir: Path | None,
-    store: str | None,
-    bind_address: str,
-    secure_port: int,
-    api_processes: int,
-    etcd_socket: Path | None,
-    service_cluster_ip_range: str,
-    advertise_address: str,
-    kubeconfig: Path | None,
-    client_ca_file: Path | None,
-    tls_cert_file: Path | None,
-    tls_private_key_file: Path | None,
-    service_account_signing_key_file: Path | None,
-    service_account_issuer: str,
-    authorization_mode: str,
-    controllers: bool,
-    scheduler: bool,
-    nodes: int,
-    access: Callable[[Path | None], AccessFiles],
-    enable_priority_and_fairness: bool,
-    max_requests_inflight: int,
-    max_mutating_requests_inflight: int,
-    history_seconds: float,
-    history_megabytes: int,
-    feature_gates: str,
-    runtime_config: str,
-    kubernetes_version: str,
-) -> None:
+def command(**given: Any) -> None:
     """Run an API server (and its store): no containers, no root, any machine that runs Python.
 
     \b
@@ -161,60 +166,74 @@ def command(
     gc.disable()  # until `run_until_stopped`: what is imported is there to stay
     from navarch.api import releases
 
-    releases.serve(kubernetes_version)
-    from navarch.apiserver.config import ApiServerConfig
+    options = Options(**given)
+    releases.serve(options.kubernetes_version)
     from navarch.cluster import data_format, pki
-    from navarch.cluster.controlplane import ServingConfig, Standalone, serve_standalone
+    from navarch.cluster.controlplane import Standalone, serve_standalone
     from navarch.host.daemon import run_until_stopped
     from navarch.testing.inprocess import hollow_nodes
 
-    service_cidrs = _service_cidrs(service_cluster_ip_range, advertise_address)
-    if etcd_socket and store:
+    service_cidrs = _service_cidrs(options.service_cluster_ip_range, options.advertise_address)
+    if options.etcd_socket and options.store:
         raise click.UsageError("--etcd-socket serves the embedded store; leave out --store")
-    if bool(tls_cert_file) != bool(tls_private_key_file):
+    if bool(options.tls_cert_file) != bool(options.tls_private_key_file):
         raise click.UsageError("--tls-cert-file and --tls-private-key-file go together")
     with tempfile.TemporaryDirectory(prefix="navarch-") as scratch:
-        home = data_dir or Path(scratch)
-        if data_dir:
-            data_format.prepare(data_dir)
+        home = options.data_dir or Path(scratch)
+        if options.data_dir:
+            data_format.prepare(home)
         pki_paths = pki.ensure_alone(home / "pki")
-        config = ApiServerConfig(
-            service_cidrs=service_cidrs,
-            advertise_address=advertise_address or bind_address,
-            advertise_port=secure_port,
-            client_ca_pem=pki_paths.ca_cert.read_bytes() + (client_ca_file.read_bytes() if client_ca_file else b""),
-            flags=flags(),
-            history=history.in_folder(data_dir, history_seconds, history_megabytes) if data_dir else None,
-            isolated=data_format.is_isolated(home),
-            issuer=service_account_issuer,
-            always_allow=_always_allow(authorization_mode),
-            fairness=enable_priority_and_fairness,
-            features=_features(feature_gates, runtime_config, kubernetes_version),
-            max_reads=max_requests_inflight,
-            max_writes=max_mutating_requests_inflight,
-            token_key_pem=(service_account_signing_key_file or pki_paths.sa_key).read_bytes(),
-        )
-        config = _with_files(config, access(data_dir), pki_paths)
-        own = pki_paths.apiserver
-        certificate, key = tls_cert_file or own.cert, tls_private_key_file or own.key
-        serving = ServingConfig(
-            host=bind_address,
-            port=secure_port,
-            certificate=certificate,
-            key=key,
-            processes=api_processes,
-            etcd_socket=etcd_socket,
-        )
+        config = _config(options, service_cidrs, pki_paths, isolated=data_format.is_isolated(home))
+        serving = _serving(options, pki_paths)
         alone = Standalone(
-            store=_store(store, data_dir),
+            store=_store(options.store, options.data_dir),
             pki=pki_paths,
-            kubeconfig=kubeconfig or home / "admin.kubeconfig",
-            controllers=controllers,
-            scheduler=scheduler,
-            nodes=(lambda server: hollow_nodes(server, nodes)) if nodes else None,
+            kubeconfig=options.kubeconfig or home / "admin.kubeconfig",
+            controllers=options.controllers,
+            scheduler=options.scheduler,
+            nodes=(lambda server: hollow_nodes(server, options.nodes)) if options.nodes else None,
         )
-        data_format.note_store(home, bool(store) and alone.store != home.absolute() / data_format.DATABASE)
+        data_format.note_store(home, bool(options.store) and alone.store != home.absolute() / data_format.DATABASE)
         run_until_stopped(lambda stop_event: serve_standalone(stop_event, serving, config, alone, click.echo))
+
+
+def _config(options: Options, service_cidrs: tuple[str, ...], pki_paths: Paths, *, isolated: bool) -> ApiServerConfig:
+    """Returns how the server is to behave. Raises ClickException."""
+    from navarch.apiserver.config import ApiServerConfig
+
+    data_dir = options.data_dir
+    further_authorities = options.client_ca_file.read_bytes() if options.client_ca_file else b""
+    config = ApiServerConfig(
+        service_cidrs=service_cidrs,
+        advertise_address=options.advertise_address or options.bind_address,
+        advertise_port=options.secure_port,
+        client_ca_pem=pki_paths.ca_cert.read_bytes() + further_authorities,
+        flags=flags(),
+        history=history.in_folder(data_dir, options.history_seconds, options.history_megabytes) if data_dir else None,
+        isolated=isolated,
+        issuer=options.service_account_issuer,
+        always_allow=_always_allow(options.authorization_mode),
+        fairness=options.enable_priority_and_fairness,
+        features=_features(options.feature_gates, options.runtime_config, options.kubernetes_version),
+        max_reads=options.max_requests_inflight,
+        max_writes=options.max_mutating_requests_inflight,
+        token_key_pem=(options.service_account_signing_key_file or pki_paths.sa_key).read_bytes(),
+    )
+    return _with_files(config, options.access(data_dir), pki_paths)
+
+
+def _serving(options: Options, pki_paths: Paths) -> ServingConfig:
+    """Returns where the server listens, and with which certificate."""
+    from navarch.cluster.controlplane import ServingConfig
+
+    return ServingConfig(
+        host=options.bind_address,
+        port=options.secure_port,
+        certificate=options.tls_cert_file or pki_paths.apiserver.cert,
+        key=options.tls_private_key_file or pki_paths.apiserver.key,
+        processes=options.api_processes,
+        etcd_socket=options.etcd_socket,
+    )
 
 
 def _store(text: str | None, data_dir: Path | None) -> StoreAddress | None:

@@ -113,16 +113,9 @@ def command(
     client_ca_file: Path | None,
 ) -> None:
     """Run the node agent against an API server and a container runtime. The pod network (CNI) is the runtime's."""
-    from navarch.client.http import HttpClient
-    from navarch.client.kubeconfig import load
-    from navarch.host.daemon import run_agent, run_until_stopped
     from navarch.kubelet import credential_providers
-    from navarch.kubelet.agent import KubeletAgent
-    from navarch.kubelet.build import build
-    from navarch.kubelet.certificate_manager import CertificateManager
     from navarch.kubelet.cgroup_tree import CgroupTree
     from navarch.kubelet.context import KubeletConfig
-    from navarch.machinery.clock import RealWorld
 
     os.umask(0o022)  # containers that run as others read what is made for them
     config = KubeletConfig(
@@ -153,6 +146,19 @@ def command(
         raise click.ClickException(str(error)) from None
     if not config.cluster_dns:
         raise click.UsageError("--cluster-dns, or clusterDNS of a configuration file, is needed")
+    _run(config, places, kubeconfig)
+
+
+def _run(config: KubeletConfig, places: Places, kubeconfig: Path) -> None:
+    """Runs the kubelet until it is told to stop."""
+    from navarch.client.http import HttpClient
+    from navarch.client.kubeconfig import load
+    from navarch.host.daemon import run_agent, run_until_stopped
+    from navarch.kubelet.agent import KubeletAgent
+    from navarch.kubelet.build import build
+    from navarch.kubelet.certificate_manager import CertificateManager
+    from navarch.machinery.clock import RealWorld
+
     serving = _serving(places, config)
     authority = places.authority.read_bytes() if places.authority else b""
     socket = Path(places.runtime.removeprefix("unix://"))
@@ -162,7 +168,7 @@ def command(
 
     def make() -> tuple[KubeletAgent, Callable[[], Awaitable[None]]]:
         client, world = HttpClient.from_kubeconfig(kubeconfig, "kubelet"), RealWorld()
-        renewed = [CertificateManager(shown, node_name, client, world, use=client.identify)] if shown else []
+        renewed = [CertificateManager(shown, config.node_name, client, world, use=client.identify)] if shown else []
         return build(config, socket, client, world, serving, authority, shown, renewed), client.close
 
     run_until_stopped(lambda stop_event: run_agent(stop_event, make))
