@@ -44,7 +44,7 @@ class Host(Pattern):
 
 
 class ClusterStore(click.ParamType[str]):
-    """Where a cluster keeps its objects."""
+    """The value of --store, which says where a cluster keeps its objects."""
 
     name = "STORE"
 

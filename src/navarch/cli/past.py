@@ -1,4 +1,4 @@
-"""What `history`, `get`, `diff` and `undo` share: how they name objects, ask the server, and print differences."""
+"""Names objects, asks the server and prints differences for `history`, `get`, `diff` and `undo`."""
 
 from __future__ import annotations
 

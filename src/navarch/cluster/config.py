@@ -151,7 +151,7 @@ class ClusterConfig:
 
     @property
     def etcd_socket_path(self) -> Path | None:
-        """Where the embedded store speaks etcd's API, if it does."""
+        """Returns the socket at which the embedded store speaks etcd's API, if it does."""
         wanted = self.etcd_socket and isinstance(self.store_address, Path)
         return self.layout.run / "store" / "etcd.sock" if wanted else None
 

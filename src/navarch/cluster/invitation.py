@@ -1,4 +1,4 @@
-"""What a machine needs to run a control plane: the cluster's configuration and keys. Source: kubeadm's --upload-certs.
+"""Hands the cluster's configuration and keys to a new control plane's machine. Source: kubeadm's --upload-certs.
 
 They lie in a Secret that one token may read and that goes with that token, sealed with a key that only the printed line has.
 """

@@ -1,4 +1,4 @@
-"""Of the control planes that share a store, one runs the controllers and the scheduler.
+"""Elects the one that runs the controllers and the scheduler, among control planes that share a store.
 
 A Lease elects it, as upstream. A fence in the store makes sure: a leader that was frozen, and wakes up after another has taken
 over, can write nothing more.

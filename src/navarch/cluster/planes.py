@@ -1,4 +1,4 @@
-"""Where a cluster's control planes are: each machine that has some keeps an entry in one ConfigMap, under its node's name."""
+"""The list of a cluster's control planes: a ConfigMap with an entry for each machine, under its node's name."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What a control plane does because there are others: it says where it is, serves the balancer, and asks the leader why."""
+"""The duties of a control plane among others: it says where it is, serves the balancer, and asks the leader why."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Where history is kept and served, and how much of it."""
+"""The settings of history: where it is kept and served, and how much of it."""
 
 from __future__ import annotations
 

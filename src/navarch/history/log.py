@@ -86,7 +86,7 @@ class Filter(NamedTuple):
 
 
 class Replaced(NamedTuple):
-    """What a change replaced. The revisions are 0 where there was nothing; otherwise a missing value was purged."""
+    """A key's state before a change. The revisions are 0 if there was none; otherwise a missing value was purged."""
 
     created: int
     modified: int
@@ -94,7 +94,7 @@ class Replaced(NamedTuple):
 
 
 class Rollback(NamedTuple):
-    """What turns a store's content into that of an earlier revision."""
+    """The values that turn a store's content into that of an earlier revision."""
 
     values: dict[str, KV | None]
     """By key; None where it did not exist."""

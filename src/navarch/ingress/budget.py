@@ -1,4 +1,4 @@
-"""What one namespace may ask of one proxy. Its objects are taken by age while anything is left; the rest is not read."""
+"""Limits one namespace's share of a proxy. Its objects are taken by age while any is left; the rest is not read."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What a proxy is to do, in words that belong to neither Ingress, Gateway API nor Envoy.
+"""Describes a proxy's work, in words that belong to neither Ingress, Gateway API nor Envoy.
 
 Ingresses and Gateways are translated into it (`ingresses/`, `gateway/`), and it into Envoy's configuration (`envoy/`).
 `matching.py` says what it means. All of it is frozen, and valid: a translator leaves out what a proxy would refuse.
@@ -171,7 +171,7 @@ class Forward:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Redirect:
-    """What is empty stays as the request has it."""
+    """An answer that sends the client elsewhere. A part that is empty stays as the request has it."""
 
     status: int = 302
     scheme: str = ""
@@ -220,7 +220,7 @@ class RateLimit:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Access:
-    """What a request must pass before anything is done with it."""
+    """The checks that a request must pass before anything is done with it."""
 
     allowed_cidrs: tuple[str, ...] = ()
     denied_cidrs: tuple[str, ...] = ()

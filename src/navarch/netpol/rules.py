@@ -59,7 +59,7 @@ class Blame(NamedTuple):
 
 
 class _Compiled(NamedTuple):
-    """What the policies of a pod come to in one direction."""
+    """The chains that a pod's policies come to in one direction."""
 
     verdict: str | None
     """Where its connections are judged; None if the budget ran out after `steps`."""

@@ -1,4 +1,4 @@
-"""What a node is told when it is launched as a cloud's instance, as user data would tell it."""
+"""The settings of a node that is launched as a cloud's instance, as user data would give them."""
 
 from __future__ import annotations
 

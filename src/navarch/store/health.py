@@ -52,7 +52,7 @@ class Health:
 
 
 class Maintenance(Protocol):
-    """What an engine can do for itself while it serves."""
+    """The checks and upkeep that an engine can do while it serves."""
 
     async def health(self) -> Health:
         """Reads no data."""

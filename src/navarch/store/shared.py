@@ -51,7 +51,7 @@ class Fence(NamedTuple):
 
 
 class Backend(Protocol):
-    """Where the data is. Every revision has at least one event. Any call may raise UnavailableError."""
+    """The database behind a shared store. Every revision has an event or more. Any call may raise UnavailableError."""
 
     async def head(self) -> int:
         """Returns a revision at least as new as any that was acknowledged before the call."""

@@ -29,7 +29,7 @@ from navarch.why.engine import Facts, Finding
 
 
 class Entrance(NamedTuple):
-    """What has a proxy of its own."""
+    """An object that has a proxy of its own, with its listeners."""
 
     owner: Obj
     listeners: Sequence[Listener]

@@ -97,7 +97,7 @@ class Visit:
 
     @property
     def albs(self) -> list[OnAlb]:
-        """Those that have the URL's address, or else those for its host."""
+        """Returns the load balancers that have the URL's address, or else those for its host."""
         every = list(entrances.on_albs(self.caches))
         dialled = [each for each in every if self.question.server_name in each.addresses]
         return dialled or [each for each in every if any(covers(h, self.question.request.host) for h in each.hosts)]

@@ -1,4 +1,4 @@
-"""What a cluster on AWS has for its volumes: the driver's object, two classes, and the rights of its controllers."""
+"""The objects for volumes on AWS: the driver's own, two classes, and the rights of its controllers."""
 
 from __future__ import annotations
 

@@ -37,7 +37,7 @@ OLD_PLANES = "/registry/core/configmaps/{}/{}".format(*planes.CONFIG_MAP)
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Restore:
-    """What is asked for. Carrying it out raises ClusterError, OSError, and what `fill` raises."""
+    """A request to restore a backup. Carrying it out raises ClusterError, OSError, and what `fill` raises."""
 
     repository: Repository
     backup: Manifest

@@ -1,4 +1,4 @@
-"""Where backups lie: a folder, or a prefix in an S3 bucket. Everything here blocks, and may be called on several threads."""
+"""Keeps backups in a folder, or under a prefix in an S3 bucket. All of it blocks, and may run on several threads."""
 
 from __future__ import annotations
 

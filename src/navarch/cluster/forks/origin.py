@@ -1,4 +1,4 @@
-"""What a fork starts from: a cluster's objects without its tokens, and the settings that decide how they are treated."""
+"""The origin of a fork: a cluster's objects without its tokens, and the settings that decide how they are treated."""
 
 from __future__ import annotations
 

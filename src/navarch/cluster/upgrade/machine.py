@@ -23,7 +23,7 @@ from navarch.node.layout import MachineLayout
 
 
 class Machine:
-    """What a cluster has here. A machine that has joined has no `config`, and may not drain."""
+    """The part of a cluster that is on this machine. A machine that has joined has no `config`, and may not drain."""
 
     def __init__(self, place: MachineLayout, progress: Progress, draining: Draining = Draining()) -> None:
         nodes = state.nodes(place)

@@ -25,7 +25,7 @@ class Origin(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Journal:
-    """What a cluster cannot tell afterwards."""
+    """Notes about upgrades, which the cluster itself could not give afterwards."""
 
     origins: tuple[Origin, ...] = ()
     """Where each upgrade began; the newest is last."""

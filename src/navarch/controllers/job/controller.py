@@ -118,7 +118,7 @@ class _Round:
         return Plan(self.track(seen, undone, started))
 
     def judge(self) -> tuple[JobSnapshot, Managed, str | None]:
-        """What there is, what is to become of it, and when the job started."""
+        """Returns the job's state, what is to become of its pods, and when it started."""
         job, now = self.observed.job, self.now
         seen = sync_pods.snapshot(job, self.claim(), self.observed.failures, now)
         finished = finish.before_managing(seen, now)

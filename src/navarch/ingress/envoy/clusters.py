@@ -81,7 +81,7 @@ def _http_options(upstream: Upstream) -> Obj:
 
 
 def _refuse_local_addresses() -> Obj:
-    """Whoever owns a name can point it at the proxy itself, or at a cloud's metadata service."""
+    """Returns a filter against local addresses: a name's owner can point it at the proxy, or a metadata service."""
     name, message = "envoy.rbac.matchers.upstream_ip_port", "rbac.matchers.upstream_ip_port.v3.UpstreamIpPortMatcher"
     local = [{"matcher": extension(name, message, upstream_ip=cidr_range(each))} for each in _LOCAL_RANGES]
     rules = {"action": "DENY", "policies": {"local": {"permissions": local, "principals": [{"any": True}]}}}

@@ -22,7 +22,7 @@ LeftOut = Callable[[Key], Container[Ref]]
 
 
 class Verdict(NamedTuple):
-    """What became of one of a route's parentRefs."""
+    """The outcome for one of a route's parentRefs: accepted, or refused and why."""
 
     reference: Obj
     gateway: Ref

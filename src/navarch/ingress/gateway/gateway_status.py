@@ -20,7 +20,7 @@ _MAX_ADDRESSES = 16
 
 
 class Reach(NamedTuple):
-    """Where a Gateway's proxy is reached, and what keeps it from being so."""
+    """The addresses of a Gateway's proxy, and the problem that keeps it from being reached."""
 
     addresses: list[Obj]
     problem: Problem | None

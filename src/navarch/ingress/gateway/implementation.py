@@ -1,4 +1,4 @@
-"""What differs between those who serve Gateways: Envoy, or a cloud's load balancer."""
+"""Describes an implementation of Gateways: Envoy, or a cloud's load balancer."""
 
 from __future__ import annotations
 

@@ -56,7 +56,7 @@ def _path(path: Obj) -> PathMatch:
 
 
 def _values(matches: list[Obj], *, fold: bool) -> tuple[ValueMatch, ...]:
-    """Of several matches for one name, only the first counts."""
+    """Reads matches of headers or query parameters. Of several for one name, only the first counts."""
     found: dict[str, ValueMatch] = {}
     for match in matches:
         name, value = match["name"].lower() if fold else match["name"], match["value"]

@@ -1,4 +1,4 @@
-"""What we have to say in the statuses of routes and BackendTLSPolicies: conditions for each parent or ancestor."""
+"""Makes our part of the statuses of routes and BackendTLSPolicies: conditions for each parent or ancestor."""
 
 from __future__ import annotations
 

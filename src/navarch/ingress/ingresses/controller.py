@@ -147,7 +147,7 @@ class ProxyController(_Writer):
 
 
 class Told(NamedTuple):
-    """What the Ingresses of a class were last told: their addresses, and when each uid heard of each problem."""
+    """The last report to the Ingresses of a class: their addresses, and when each uid heard of each problem."""
 
     addresses: list[Obj]
     problems: dict[tuple[str, Problem], float]

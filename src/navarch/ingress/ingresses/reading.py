@@ -45,7 +45,7 @@ _ESCAPABLE = re.compile(r"[^A-Za-z0-9/._~%-]")
 
 
 class Place(NamedTuple):
-    """What only one Ingress can have on a host."""
+    """A path on a host, which only one Ingress can have."""
 
     path: str
     kind: Literal["exact", "prefix", "default"]
@@ -55,7 +55,7 @@ DEFAULT = Place("", "default")
 
 
 class Reading:
-    """What an Ingress asks for, whatever others do. It does not change once it is made."""
+    """The rules and certificates that one Ingress asks for, whatever others do. It does not change once it is made."""
 
     def __init__(self, ingress: Obj, caches: Caches) -> None:
         self.key = key_of(ingress)

@@ -125,7 +125,7 @@ def _size(rule: Rule) -> int:
 
 
 def _table(name: str, hosts: dict[str, VirtualHost], copying: Copying, *, has_default: bool) -> RouteTable:
-    """What a wildcard leaves goes to the rules without a host; what another host leaves, to the default backend."""
+    """Makes a route table. A wildcard falls back on the rules without a host, other hosts on the default backend."""
     hostless = hosts[ANY_HOST].rules if ANY_HOST in hosts else ()
     default = hostless[-1:] if has_default and copying.default else ()
     if not copying.rules:

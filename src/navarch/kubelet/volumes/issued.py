@@ -1,4 +1,4 @@
-"""What projected volumes show that the node has to ask for: tokens, authorities to trust, and certificates."""
+"""Fetches the parts of projected volumes that the node must ask for: tokens, authorities to trust, and certificates."""
 
 from __future__ import annotations
 

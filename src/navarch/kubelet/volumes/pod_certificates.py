@@ -48,7 +48,7 @@ class Pending(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class State:
-    """What is known of one source of one pod."""
+    """The certificate of one source of one pod, and the request for the next."""
 
     current: Credentials | None = None
     pending: Pending | None = None

@@ -1,4 +1,4 @@
-"""Where an etcd is and how to log in, as one line: `etcd://[USER@]HOST[:PORT],...[?ca=FILE&cert=FILE&key=FILE&password-file=FILE]`."""
+"""An etcd's address and login, as one line: `etcd://[USER@]HOST[:PORT],...[?ca=FILE&cert=FILE&key=FILE&password-file=FILE]`."""
 
 from __future__ import annotations
 

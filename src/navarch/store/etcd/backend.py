@@ -114,7 +114,7 @@ class EtcdBackend:
         return revision and revision + (self._offset or 0)
 
     def _etcds(self, revision: int) -> int:
-        """What lies before the offset becomes etcd's first revision, which is compacted and has no key."""
+        """Returns etcd's number for a revision. One before the offset becomes its first: compacted, without a key."""
         return revision and max(revision - (self._offset or 0), 1)
 
     @contextmanager

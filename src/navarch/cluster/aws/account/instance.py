@@ -1,4 +1,4 @@
-"""What an instance does once Navarch is installed: it begins the cluster, joins it, or upgrades its own part.
+"""Runs on an instance once Navarch is installed: begins the cluster, joins it, or upgrades the instance's part.
 
 Tokens travel through Secrets Manager under the instance's role, and reach `navarch join` in its environment.
 """

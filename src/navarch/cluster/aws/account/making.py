@@ -65,7 +65,7 @@ def plan(place: Place, settings: Settings, seen: Observed, wheel: bytes = b"") -
 
 @dataclass(frozen=True, slots=True)
 class _Cluster:
-    """What is wanted and what is there. A thing that is not there is an empty one."""
+    """A cluster's settings, beside the things that the account has for it. A thing that is not there is an empty one."""
 
     place: Place
     settings: Settings

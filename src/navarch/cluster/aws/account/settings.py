@@ -1,4 +1,4 @@
-"""What a cluster on an account is to be, and the names and addresses that follow from it. Pure."""
+"""The settings of a cluster on an account, and the names and addresses that follow from them. Pure."""
 
 from __future__ import annotations
 

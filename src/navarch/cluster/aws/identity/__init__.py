@@ -1,1 +1,1 @@
-"""Who is who on AWS: pods get IAM roles, and IAM's users and roles log in."""
+"""Identities on AWS: pods get IAM roles, and IAM's users and roles log in."""

@@ -1,4 +1,4 @@
-"""Who an identity of IAM is in the cluster, by its access entry or the ConfigMap aws-auth; and what access policies let it do."""
+"""Maps an identity of IAM to a user, by its access entry or the ConfigMap aws-auth, and access policies to rights."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ CANONICAL_ARN = "canonicalArn"
 
 
 class Caller(NamedTuple):
-    """What STS says of a token."""
+    """The identity that STS finds behind a token."""
 
     arn: str
     user_id: str
