@@ -104,7 +104,7 @@ class Visit:
 
     @property
     def plain_services(self) -> list[Obj]:
-        """Those that have the URL's address, unless an entrance's proxy is there."""
+        """Returns the Services that have the URL's address, unless an entrance's proxy is there."""
         dialled = [each for each in self.caches[SERVICES].list() if self.question.server_name in _addresses(each)]
         proxies = [self.service_of(each) for each in self._found if isinstance(each, Entrance)] if dialled else []
         return [] if any(each in proxies for each in dialled) else dialled
