@@ -221,7 +221,9 @@ def _failure(snapshot: Obj, reason: str, why: str, now: float) -> Plan:
 
 
 class SourceProtection:
-    """Keeps a claim while a snapshot of it is being taken."""
+    """Keeps a claim while a snapshot of it is being taken.
+
+    One without a volume is not kept: once deleted it would get none, and each would wait for the other."""
 
     name = "snapshot-source-protection"
 
@@ -233,7 +235,7 @@ class SourceProtection:
 
     def observe(self, key: Key, caches: Caches) -> tuple[Obj, bool] | None:
         claim = caches[CLAIMS].get(*key)
-        used = bool(caches[SNAPSHOTS].by_index("taken-of", "/".join(key)))
+        used = bool(claim and claim["spec"].get("volumeName") and caches[SNAPSHOTS].by_index("taken-of", "/".join(key)))
         return (claim, used) if claim and (used or has_finalizer(claim, CLAIM_FINALIZER)) else None
 
     def reconcile(self, observed: tuple[Obj, bool], now: float) -> Plan:
