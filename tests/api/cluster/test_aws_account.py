@@ -20,7 +20,7 @@ from navarch.cloud.aws import api as aws_api
 from navarch.cloud.aws.api import AwsApi, AwsError
 from navarch.cloud.aws.tags import as_dict, as_list
 from navarch.cluster import pki
-from navarch.cluster.aws.account import procedure, steps, user_data, wheel
+from navarch.cluster.aws.account import instance, making, procedure, steps, user_data, wheel
 from navarch.cluster.aws.account.observed import observe
 from navarch.cluster.aws.account.settings import NodeGroup, Place, Settings
 from navarch.cluster.aws.identity import access, entries
@@ -224,6 +224,55 @@ async def test_an_upgrade_takes_control_planes_first_and_goes_on_where_it_was(ap
         await procedure.make(api, PLACE, wanted, NEW, Progress())
 
 
+async def terminate(api: AwsApi, id: str) -> None:
+    from moto.ec2.models import ec2_backends
+
+    await api.call("ec2", "terminate_instances", InstanceIds=[id])
+    ec2: Any = ec2_backends[PLACE.account][PLACE.region]
+    gone = ec2.get_instance(id)
+    ec2.get_subnet(gone.subnet_id).del_subnet_ip(gone.private_ip)  # moto never gives an address back
+
+
+def orders_in(script: str) -> user_data.Orders:
+    (line,) = (each.removeprefix("orders=") for each in script.splitlines() if each.startswith("orders="))
+    return config_file.decode(shlex.split(line)[0], user_data.Orders)
+
+
+async def test_a_lost_control_plane_is_taken_out_by_another_before_it_is_replaced(api: AwsApi) -> None:
+    settings = await small(api, control_planes=3)
+    await procedure.make(api, PLACE, settings, OLD, Progress())
+    first, second, third = (each["InstanceId"] for each in making.survivors(await observe(api, PLACE)))
+    orders = orders_in(user_data.script(PLACE, settings, "control-plane", "api"))
+    assert await asyncio.to_thread(instance.begins, api, orders, ["10.0.0.10"])
+    await api.call("secretsmanager", "put_secret_value", SecretId="navarch/shop/node", SecretString='{"token": "t"}')
+    assert not await asyncio.to_thread(instance.begins, api, orders, ["10.0.0.10"])
+    await terminate(api, first)
+    assert "room in etcd" in (await procedure.plan_making(api, PLACE, settings, OLD))[0][0].what
+
+    def refuse(operation: str, params: Obj) -> None:
+        if operation == "send_command" and params["InstanceIds"][0] in deaf:
+            raise AwsError("InvalidInstanceId", "its agent does not run")
+
+    deaf, watched = [second, third], Watched(api, refuse)
+    with pytest.raises(ClusterError, match="no control plane could make room"):
+        await procedure.make(watched, PLACE, settings, OLD, Progress())
+    deaf.remove(third)
+    for _ in range(2):
+        await procedure.make(watched, PLACE, settings, OLD, Progress())
+    assert [name for name, _ in watched.changes] == [*["send_command"] * 4, "run_instances", "register_targets"]
+    script = watched.changes[3][1]["Parameters"]["commands"][0]
+    assert (orders_in(script).vacant, "pip install" in script) == (("10.0.0.10",), False)
+    seen = await observe(api, PLACE)
+    (new,) = (each for each in making.survivors(seen) if each["InstanceId"] not in (second, third))
+    assert (new["PrivateIpAddress"], new["InstanceId"] in seen.target_groups[0]["Targets"]) == ("10.0.0.10", True)
+
+    await api.call("ec2", "stop_instances", InstanceIds=[second])
+    assert not making.vacant(settings, await observe(api, PLACE))
+    new["State"]["Name"] = making.ENDING
+    (wait,) = (step for stage in making.plan(PLACE, settings, seen) for step in stage)
+    assert (making.vacant(settings, seen), wait.service) == (("10.0.0.10",), "")
+
+
 async def test_a_thing_that_is_listed_and_then_unknown_is_waited_out_but_a_denial_is_not(api: AwsApi) -> None:
     codes = ["InvalidVpcID.NotFound", "NoSuchEntity", "UnauthorizedOperation"]
 
@@ -286,9 +335,7 @@ def test_volumes_and_snapshots_stay_and_are_named(api: AwsApi) -> None:
 
 async def test_the_creator_is_the_administrator(api: AwsApi) -> None:
     settings = await procedure.settings_for(api, PLACE, {"image": await an_image(api)}, OLD)
-    script = user_data.script(PLACE, settings, "control-plane", "api")
-    (line,) = (each.removeprefix("orders=") for each in script.splitlines() if each.startswith("orders="))
-    orders = config_file.decode(shlex.split(line)[0], user_data.Orders)
+    orders = orders_in(user_data.script(PLACE, settings, "control-plane", "api"))
     made, problems = entries.parse(entries.of_creator(orders.creator)["data"])
     entry = made.entry((await api.call("sts", "get_caller_identity"))["Arn"])
     assert entry and not problems

@@ -131,7 +131,7 @@ def create(name: str, region: str | None, dry_run: bool, yes: bool, no_wait: boo
     navarch aws create shop --dry-run
     navarch aws create shop --control-planes 3 --allow 203.0.113.0/24 --yes
 
-    If it is interrupted, run it again. At the end, your kubeconfig has a context for the cluster.
+    If it is interrupted, or a control plane is lost, run it again. At the end, your kubeconfig has a context for the cluster.
     """
 
     async def work(api: AwsApi, place: Place) -> None:

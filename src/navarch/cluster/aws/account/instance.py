@@ -1,4 +1,5 @@
-"""Runs on an instance once Navarch is installed: begins the cluster, joins it, or upgrades the instance's part.
+"""Runs on an instance once Navarch is installed: begins the cluster, joins it, upgrades the instance's part, or makes
+room for new control planes.
 
 Tokens travel through Secrets Manager under the instance's role, and reach `navarch join` in its environment.
 """
@@ -11,10 +12,11 @@ import os
 import subprocess
 import time
 import urllib.error
+from collections.abc import Collection
 from dataclasses import replace
 
 from navarch.cloud.aws.api import AwsApi
-from navarch.cluster import discovery, invitation, pki, processes, state, tokens
+from navarch.cluster import discovery, invitation, pki, plane_machines, planes, processes, state, tokens
 from navarch.cluster.adminapi import AdminApi
 from navarch.cluster.aws.account import procedure
 from navarch.cluster.aws.account.settings import ADMIN, API_PORT, CONTROL_PLANE, KEYS_KEY, NODE, POD_CIDR, SERVICE_CIDR
@@ -38,10 +40,12 @@ INVITATION_SECONDS = 86400.0
 
 def boot(api: AwsApi, orders: Orders, layout: MachineLayout, progress: Progress) -> None:
     """Raises ClusterError and OSError."""
-    if state.nodes(layout):
+    if orders.vacant:
+        _make_room(orders, layout, progress)
+    elif state.nodes(layout):
         _upgrade(orders, layout, progress)
-    elif orders.role == CONTROL_PLANE and orders.planes[0] in hostname.addresses():
-        _begin(api, orders, layout)
+    elif begins(api, orders, hostname.addresses()):
+        _begin(orders, layout)
     else:
         _join(api, orders, layout, progress)
     if config := state.load(layout):
@@ -64,11 +68,36 @@ def _navarch(layout: MachineLayout, *words: str, **environment: str) -> bool:
     ).returncode
 
 
-def _begin(api: AwsApi, orders: Orders, layout: MachineLayout) -> None:
-    if _read(api, orders, NODE):
+def begins(api: AwsApi, orders: Orders, addresses: Collection[str]) -> bool:
+    """Whether a new instance begins the cluster. One in place of the first joins the others. Raises ClusterError."""
+    if orders.role != CONTROL_PLANE or orders.planes[0] not in addresses:
+        return False
+    begun = _read(api, orders, NODE)
+    if begun and len(orders.planes) == 1:
         raise ClusterError(
             f"{orders.place.name} was begun by another instance, and this one would begin another cluster"
         )
+    return not begun
+
+
+def _make_room(orders: Orders, layout: MachineLayout, progress: Progress) -> None:
+    """Takes lost control planes out of etcd and deletes their Nodes, since a new instance has the same address and name."""
+    with state.locked(layout.state_root):
+        config = state.load(layout)
+        if config is None or not (admin := AdminApi.of(config)).ready():
+            raise ClusterError("the API server here does not answer; more than half of the control planes must run")
+        for name, entry in plane_machines.entries(config).items():
+            lost = [each for each in planes.elsewhere({name: entry}, config.node_name) if each.address in orders.vacant]
+            if any(plane_machines.api_of(config, each).ready() for each in lost):
+                raise ClusterError(f"control plane {name} still answers, so it stays in the cluster")
+            if lost:
+                with progress.step(f"control plane {name} taken out of the cluster"):
+                    if name in admin.nodes():  # first: the entry is how the next attempt would find it
+                        admin.request("DELETE", f"/api/v1/nodes/{name}")
+                    plane_machines.remove(config, name)
+
+
+def _begin(orders: Orders, layout: MachineLayout) -> None:
     options = {
         "--cloud": "aws",
         "--aws-issuer": orders.place.issuer,
@@ -103,8 +132,10 @@ def _join(api: AwsApi, orders: Orders, layout: MachineLayout, progress: Progress
 def _publish(api: AwsApi, orders: Orders, config: ClusterConfig, progress: Progress) -> None:
     """Fills the secrets that are empty, and renews the administrator's. Whoever waits for that finds the others filled.
 
-    The nodes' token does not run out, since an Auto Scaling group may add a node at any time."""
-    place, invites = orders.place, len(orders.planes) > 1 and not _read(api, orders, CONTROL_PLANE)
+    The nodes' token does not run out, since an Auto Scaling group may add a node at any time. That of control planes
+    does, so they get a new one whenever room is made."""
+    place = orders.place
+    invites = len(orders.planes) > 1 and (bool(orders.vacant) or not _read(api, orders, CONTROL_PLANE))
     if invites:
         config = invitation.open_to_peers(config, progress)
     server, admin = tokens.open_server(config, orders.api_name), AdminApi.of(config)

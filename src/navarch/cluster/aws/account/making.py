@@ -37,6 +37,7 @@ from navarch.machinery.types import Obj
 
 EVERYWHERE = "0.0.0.0/0"
 ROLES = CONTROL_PLANE, NODE
+ENDING = "shutting-down"
 STAGES_BEFORE_NETWORK = 2
 """These have the wheel and the roles' policies, which an upgrade needs first."""
 FOR_BALANCERS = {"kubernetes.io/role/elb": "1", "kubernetes.io/role/internal-elb": "1"}
@@ -61,6 +62,20 @@ def plan(place: Place, settings: Settings, seen: Observed, wheel: bytes = b"") -
         [*_targets(own), *_no_rebalancing(own)],
     )
     return [list(stage) for stage in stages]
+
+
+def vacant(settings: Settings, seen: Observed) -> tuple[str, ...]:
+    """Returns the addresses at which a cluster that has come up lacks a control plane. One that is stopped may come back."""
+    if not seen.secrets.get(NODE, {}).get("VersionIdsToStages"):
+        return ()
+    there = {as_dict(each["Tags"]).get(NUMBER) for each in seen.instances if each["State"]["Name"] != ENDING}
+    return tuple(address for number, (_, address) in enumerate(settings.planes, 1) if str(number) not in there)
+
+
+def survivors(seen: Observed) -> list[Obj]:
+    """Picks the control planes that run, the oldest first: a younger one may not have joined yet."""
+    found = (each for each in seen.instances if NUMBER in as_dict(each["Tags"]) and each["State"]["Name"] == "running")
+    return sorted(found, key=lambda each: (each["LaunchTime"], as_dict(each["Tags"])[NUMBER]))
 
 
 @dataclass(frozen=True, slots=True)
@@ -330,13 +345,16 @@ def _latest(name: str) -> Obj:
 
 def _control_planes(own: _Cluster) -> Iterator[Step]:
     place = own.place
+    if vacant(own.settings, own.seen) and not survivors(own.seen):
+        raise ClusterError(
+            f"no control plane of {place.name} runs, and a new one would begin another cluster; "
+            f"start those that are stopped, or begin anew after: navarch aws delete {place.name}"
+        )
     for number, (zone, address) in enumerate(own.settings.planes, 1):
-        if own.control_plane(number):
+        if found := own.control_plane(number):
+            if found["State"]["Name"] == ENDING:
+                yield Step(f"the end of {found['InstanceId']}, and a new control plane {number} at {address}")
             continue
-        if number == 1 and own.seen.secrets.get(NODE, {}).get("VersionIdsToStages"):
-            raise ClusterError(
-                f"the first control plane of {place.name} is gone, and a new one would begin another cluster"
-            )
         tags = {ROLE: CONTROL_PLANE, NUMBER: str(number)}
         yield call(
             f"control plane {number}: {own.settings.instance_type} at {address}",

@@ -15,7 +15,7 @@ from navarch.cloud.aws.tags import as_dict, as_list
 from navarch.cluster.aws.account import choices, making, removal, steps, user_data
 from navarch.cluster.aws.account.observed import Observed, instances, observe, settings_of, unless_missing, where
 from navarch.cluster.aws.account.settings import ADMIN, BUILD, CLUSTER, CONTROL_PLANE, NUMBER, ROLE, Place, Settings
-from navarch.cluster.aws.account.steps import Plan
+from navarch.cluster.aws.account.steps import Plan, Step
 from navarch.cluster.aws.account.wheel import Wheel
 from navarch.cluster.errors import ClusterError
 from navarch.cluster.progress import Progress
@@ -47,9 +47,14 @@ async def settings_for(api: AwsApi, place: Place, given: Mapping[str, Any], whee
 
 
 async def plan_making(api: AwsApi, place: Place, settings: Settings, wheel: Wheel) -> Plan:
-    return making.plan(
-        place, settings, await observe(api, place), wheel.content if wheel.key == settings.wheel else b""
-    )
+    """Returns what `make` would do, to be shown."""
+    seen = await observe(api, place)
+    room = [Step(_room_at(vacant))] if (vacant := making.vacant(settings, seen)) else []
+    return [room, *_plan_making(place, settings, seen, wheel)]
+
+
+def _plan_making(place: Place, settings: Settings, seen: Observed, wheel: Wheel) -> Plan:
+    return making.plan(place, settings, seen, wheel.content if wheel.key == settings.wheel else b"")
 
 
 async def plan_removal(api: AwsApi, place: Place, *, with_data: bool) -> Plan:
@@ -61,7 +66,35 @@ async def data_of(api: AwsApi, place: Place) -> list[str]:
 
 
 async def make(api: AwsApi, place: Place, settings: Settings, wheel: Wheel, progress: Progress) -> None:
-    await steps.carry_out(api, lambda: plan_making(api, place, settings, wheel), progress)
+    """Makes what is missing. A control plane that is lost is first taken out of the cluster."""
+    prepared: set[str] = set()
+
+    async def plan() -> Plan:
+        seen = await observe(api, place)
+        made = _plan_making(place, settings, seen, wheel)
+        if not prepared.issuperset(vacant := making.vacant(settings, seen)) and seen.balancers:
+            await _make_room(api, place, settings, seen, progress)
+            prepared.update(vacant)
+        return made
+
+    await steps.carry_out(api, plan, progress)
+
+
+async def _make_room(api: AwsApi, place: Place, settings: Settings, seen: Observed, progress: Progress) -> None:
+    """Asks one control plane after the other. Only they can tell whether etcd has its majority."""
+    vacant, failures = making.vacant(settings, seen), list[str]()
+    script = user_data.script(place, settings, CONTROL_PLANE, seen.balancers[0]["DNSName"], vacant)
+    with progress.step(_room_at(vacant), "Systems Manager to run the script on another control plane"):
+        for instance in making.survivors(seen):
+            try:
+                return await _run(api, instance["InstanceId"], script)
+            except (AwsError, ClusterError) as error:
+                failures.append(str(error))
+        raise ClusterError("\n".join(["no control plane could make room for a new one:", *failures]))
+
+
+def _room_at(vacant: tuple[str, ...]) -> str:
+    return f"room in etcd for a new control plane at {' and '.join(vacant)}"
 
 
 async def remove(api: AwsApi, place: Place, progress: Progress, *, with_data: bool) -> None:
@@ -113,7 +146,7 @@ async def settings_after_upgrade(api: AwsApi, place: Place, release: str | None,
 
 def behind(settings: Settings, seen: Observed) -> list[Obj]:
     """Picks the instances that have something else installed, control planes first."""
-    staying = (each for each in seen.instances if each["State"]["Name"] != "shutting-down")
+    staying = (each for each in seen.instances if each["State"]["Name"] != making.ENDING)
     return _in_order([each for each in staying if as_dict(each["Tags"]).get(BUILD) != settings.build])
 
 
@@ -139,7 +172,7 @@ async def upgrade(api: AwsApi, place: Place, settings: Settings, wheel: Wheel, p
                     await api.call("ec2", "create_tags", Resources=[instance["InstanceId"]], Tags=tags)
 
     async def before_the_templates() -> Plan:
-        return (await plan_making(api, place, settings, wheel))[: making.STAGES_BEFORE_NETWORK]
+        return _plan_making(place, settings, await observe(api, place), wheel)[: making.STAGES_BEFORE_NETWORK]
 
     await steps.carry_out(api, before_the_templates, progress)
     await upgrade_all(lambda role: role == CONTROL_PLANE)

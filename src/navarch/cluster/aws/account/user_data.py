@@ -8,8 +8,8 @@ from dataclasses import asdict, dataclass
 
 from navarch.cluster.aws.account.settings import CONTROL_PLANE, Place, Settings
 
-SCRIPT = r"""#!/bin/sh
-# Installs Navarch from the cluster's bucket, and makes this instance a part of the cluster. It may be run again.
+BEGINNING = r"""#!/bin/sh
+# Has Navarch, from the cluster's bucket, carry out this instance's orders. It may be run again.
 set -eu
 {variables}
 export HOME="${{HOME:-/root}}" PATH="$PATH:/usr/sbin:/sbin" DEBIAN_FRONTEND=noninteractive AWS_DEFAULT_REGION="$region"
@@ -17,7 +17,8 @@ venv=/opt/navarch/venv wheel=/opt/navarch/${{key##*/}}
 mkdir -p /opt/navarch
 exec 9>/opt/navarch/lock
 flock 9
-
+"""
+INSTALLATION = r"""
 again() {{ for pause in 5 10 20 40 80; do "$@" && return; sleep $pause; done; "$@"; }}
 packages() {{ apt-get -q update && apt-get -q -y -o DPkg::Lock::Timeout=300 install --no-install-recommends "$@"; }}
 install() {{ again $venv/bin/python -m pip install -q --disable-pip-version-check "$@"; }}
@@ -40,7 +41,8 @@ if [ -n "$etcd" ] && ! command -v etcd >/dev/null; then
   again packages etcd-server
   systemctl disable --now etcd
 fi
-
+"""
+END = r"""
 $venv/bin/navarch aws boot "$orders" 9>&-
 """
 
@@ -57,9 +59,11 @@ class Orders:
     """The name of the load balancer in front of them."""
     kubernetes_version: str
     creator: str = ""
+    vacant: tuple[str, ...] = ()
+    """Addresses of control planes that have no instance. With these, a control plane only makes room for new ones."""
 
 
-def script(place: Place, settings: Settings, role: str, api_name: str) -> str:
+def script(place: Place, settings: Settings, role: str, api_name: str, vacant: tuple[str, ...] = ()) -> str:
     planes = tuple(address for _, address in settings.planes)
     orders = Orders(
         place=place,
@@ -68,6 +72,7 @@ def script(place: Place, settings: Settings, role: str, api_name: str) -> str:
         api_name=api_name,
         kubernetes_version=settings.kubernetes_version,
         creator=settings.creator,
+        vacant=vacant,
     )
     variables = {
         "region": place.region,
@@ -77,4 +82,5 @@ def script(place: Place, settings: Settings, role: str, api_name: str) -> str:
         "etcd": "yes" if role == CONTROL_PLANE else "",
         "orders": json.dumps(asdict(orders)),
     }
-    return SCRIPT.format(variables="\n".join(f"{name}={shlex.quote(value)}" for name, value in variables.items()))
+    text = BEGINNING + ("" if vacant else INSTALLATION) + END
+    return text.format(variables="\n".join(f"{name}={shlex.quote(value)}" for name, value in variables.items()))
