@@ -10,6 +10,7 @@ from navarch.awslocal.identity.eks_access import EksAccess
 from navarch.awslocal.identity.gate import Gate
 from navarch.awslocal.identity.issuers import Issuers
 from navarch.awslocal.identity.sts import Sts
+from navarch.awslocal.images import Images
 from navarch.awslocal.interface import Part
 from navarch.awslocal.limits import Limits
 
@@ -19,6 +20,7 @@ PARTS: tuple[type[Part], ...] = (
     Issuers,
     EksAccess,
     Limits,
+    Images,
     Ebs,
     LoadBalancers,
     Eks,
