@@ -117,6 +117,15 @@ def test_a_copy_is_isolated_until_it_takes_over_and_old_revisions_are_gone(backu
     assert '"code":410' in copy.kubectl("get", "--raw", f"{CONFIG_MAPS}?watch=1&resourceVersion={seen}")
 
 
+def test_a_backup_says_that_it_has_nothing_of_the_box(backups: Backups) -> None:
+    assert "AWS in a box" not in backups.create()
+    (box := backups.server.directory / data_format.BOX).mkdir()
+    try:
+        assert "Warning: this backup has nothing of AWS in a box" in backups.create()
+    finally:
+        box.rmdir()
+
+
 def test_each_restore_is_of_its_moment_and_ahead_of_the_last(backups: Backups, tmp_path: Path) -> None:
     last = 0
     for at, names in ((backups.early_revision, ["early"]), ("", ["late"]), (backups.early_time, ["early"])):

@@ -71,7 +71,7 @@ def command() -> None:
     navarch backup restore /mnt/backups --key-file backup.key --old-cluster-is-gone
 
     WHERE is a folder, or s3://BUCKET/PREFIX. A backup has the objects, their history, and the cluster's keys and settings,
-    all encrypted. It has neither images nor what is in volumes.
+    all encrypted. It has neither images nor what is in volumes, nor the data of AWS in a box.
     """
 
 

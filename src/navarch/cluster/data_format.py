@@ -19,6 +19,8 @@ from navarch.host.files import write_atomically
 CURRENT = 3
 FILE = "format.json"
 DATABASE = "store.db"
+BOX = "box"
+"""The folder of AWS in a box."""
 ETCD_VOTERS = "etcd-voters.json"
 """How many members of etcd on this machine have got their vote, where there are several."""
 RESTORING = "restore-unfinished"

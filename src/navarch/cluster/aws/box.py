@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import NamedTuple
 from urllib.parse import urlsplit
 
-from navarch.cluster import processes
+from navarch.cluster import data_format, processes
 from navarch.cluster.config import ClusterConfig
 from navarch.dns import box_names
 from navarch.host.files import write_atomically
@@ -48,7 +48,7 @@ class AccessKey(NamedTuple):
 
 
 def folder(layout: MachineLayout) -> Path:
-    return layout.state / "box"
+    return layout.state / data_format.BOX
 
 
 def issuer_of(endpoint: str, name: str) -> str:

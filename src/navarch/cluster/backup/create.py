@@ -56,6 +56,10 @@ def create(
             warn(f"{folder} has no {ENCRYPTION}: keep the file with the keys of Secrets yourself")
         elif files[ENCRYPTION] != (folder / ENCRYPTION).read_bytes():
             raise ClusterError("the keys of Secrets have changed during the backup; run it again")
+        if (folder / data_format.BOX).is_dir():
+            warn(
+                f"this backup has nothing of AWS in a box, such as buckets and volumes: that is in {folder / data_format.BOX}"
+            )
         logs = [*folder.glob(history.FILE), *sorted(folder.glob(f"planes/*/{history.FILE}"))]
         changes, span = _write_history(repository, logs, snapshot.revision, present)
         if logs and not span:
