@@ -18,6 +18,7 @@ def command(name: str, state_root: Path, run_root: Path, number: int) -> None:
     """Run a node's kubelet, network, proxy and DNS in one process (used by `up` and `join`)."""
     gc.disable()  # until `run_until_stopped`: what is imported is there to stay
     from navarch.host.daemon import run_until_stopped
+    from navarch.host.part_logs import KUBELET
     from navarch.kubelet.credential_providers import BadConfiguration
     from navarch.node.agent import run
     from navarch.node.config import load
@@ -27,6 +28,6 @@ def command(name: str, state_root: Path, run_root: Path, number: int) -> None:
         raise click.ClickException("there is no such node on this machine; `navarch up` or `navarch join` makes one")
     stamp.write(config.layout, "node")
     try:
-        run_until_stopped(lambda stop_event: run(config, stop_event))
+        run_until_stopped(lambda stop_event: run(config, stop_event), KUBELET)
     except BadConfiguration as error:
         raise click.ClickException(str(error)) from None

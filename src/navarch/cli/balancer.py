@@ -20,4 +20,4 @@ def command(name: str, state_root: Path, run_root: Path) -> None:
 
     node = nodes_here(name, state_root, run_root)[0]
     stamp.write(node.layout, "balancer")
-    run_until_stopped(Balancer(node, state.load(node.layout)).run)
+    run_until_stopped(Balancer(node, state.load(node.layout)).run, "balancer")

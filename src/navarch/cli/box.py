@@ -27,6 +27,6 @@ def command(name: str, state_root: Path, run_root: Path, remove: bool, keep_data
         raise click.ClickException(f"cluster {place.name} has no box")
     if not remove:
         stamp.write(config.layout, processes.BOX)
-        run_until_stopped(partial(process.run, config))
+        run_until_stopped(partial(process.run, config), "box")
     elif failures := process.box_of(config).remove(keep_data):
         raise click.ClickException("; ".join(failures))

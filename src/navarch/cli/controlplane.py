@@ -22,6 +22,7 @@ def command(name: str, state_root: Path, run_root: Path, plane: int) -> None:
     from navarch.cluster.apiserver_files import BadFile
     from navarch.cluster.controlplane_process import ControlPlaneProcess
     from navarch.host.daemon import run_until_stopped
+    from navarch.host.part_logs import API_SERVER
 
     config = existing(name, state_root, run_root)
     stamp.write(config.layout, processes.PLANES[plane - 1])
@@ -31,4 +32,4 @@ def command(name: str, state_root: Path, run_root: Path, plane: int) -> None:
         process = ControlPlaneProcess(config, plane)
     except BadFile as error:
         raise click.ClickException(str(error)) from None
-    run_until_stopped(process.run)
+    run_until_stopped(process.run, API_SERVER)

@@ -26,6 +26,7 @@ from navarch.cluster.component_server import Component, ComponentServer, Serving
 from navarch.cluster.errors import ClusterError
 from navarch.cluster.leadership import lead, until_lost
 from navarch.cluster.own_store import open_own
+from navarch.host import part_logs
 from navarch.host.files import write_atomically
 from navarch.http.server import Limits, Server, serve
 from navarch.http.tls import TlsConfig
@@ -211,9 +212,11 @@ class ControlPlane:
             asyncio.TaskGroup() as group
         ):  # what holds up the one (a list that cannot be read) is not the other's
             if controllers:
-                group.create_task(self._start_controllers(config, root_ca, signing, more))
+                with part_logs.acting_as(part_logs.CONTROLLERS):
+                    group.create_task(self._start_controllers(config, root_ca, signing, more))
             if scheduler:
-                group.create_task(self._start_scheduler())
+                with part_logs.acting_as(part_logs.SCHEDULER):
+                    group.create_task(self._start_scheduler())
 
     async def _start_controllers(
         self, config: Any, root_ca: str, signing: tuple[bytes, bytes] | None, more: Sequence[Entry]

@@ -10,6 +10,7 @@ from collections.abc import Awaitable, Callable, Coroutine
 from typing import Any, Protocol
 
 from navarch.host.gc_tuning import collect_rarely, give_back
+from navarch.host.part_logs import Formatter
 
 log = logging.getLogger(__name__)
 
@@ -34,13 +35,17 @@ async def run_agent(stop_event: asyncio.Event, make: Callable[[], tuple[Agent, C
     await close()
 
 
-def run_until_stopped(main: Callable[[asyncio.Event], Coroutine[Any, Any, None]]) -> None:
-    """Runs `main` on a fresh event loop; SIGTERM and SIGINT set the event it is given."""
+def run_until_stopped(main: Callable[[asyncio.Event], Coroutine[Any, Any, None]], part: str = "navarch") -> None:
+    """Runs `main` on a fresh event loop; SIGTERM and SIGINT set the event it is given.
+
+    The log names `part` in the lines that are no other part's."""
     import uvloop
 
     collect_rarely()
     give_back()
-    logging.basicConfig(level=logging.INFO, format="%(asctime)s %(levelname).1s %(name)s: %(message)s")
+    handler = logging.StreamHandler()
+    handler.setFormatter(Formatter(part))
+    logging.basicConfig(level=logging.INFO, handlers=[handler])
 
     async def run() -> None:
         stop_event = asyncio.Event()

@@ -9,6 +9,7 @@ import sys
 
 from navarch.api import releases
 from navarch.host.daemon import run_until_stopped
+from navarch.host.part_logs import API_SERVER
 
 PR_SET_PDEATHSIG = 1
 
@@ -20,7 +21,7 @@ def main(release: str, *descriptors: str) -> None:
     releases.serve(release)
     from navarch.cluster.siblings.sibling import serve
 
-    run_until_stopped(lambda stop_event: serve(stop_event, *map(int, descriptors)))
+    run_until_stopped(lambda stop_event: serve(stop_event, *map(int, descriptors)), API_SERVER)
 
 
 if __name__ == "__main__":
