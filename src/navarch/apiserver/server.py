@@ -38,7 +38,7 @@ from navarch.apiserver.bootstrap.peers import Presence
 from navarch.apiserver.config import ApiServerConfig
 from navarch.apiserver.core import Core
 from navarch.apiserver.customresources.handler import CustomResources
-from navarch.apiserver.endpoints import server_metrics, zpages
+from navarch.apiserver.endpoints import last_hour, server_metrics, zpages
 from navarch.apiserver.endpoints.rest import Rest
 from navarch.apiserver.endpoints.routes import Routes
 from navarch.apiserver.fairness.debug import handlers
@@ -94,9 +94,8 @@ def make_core(store: Store, world: World, config: ApiServerConfig) -> tuple[Core
     caches = CacheSet(store, scheme.kinds)
     rbac = RbacAuthorizer(caches)
     of_cloud = [config.cloud.authorizer(rbac, lambda *which: core.lookup(*which))] if config.cloud else []
-    usual = UnionAuthorizer(
-        (PrivilegedGroups(MASTERS), NodeAuthorizer(caches), rbac, *of_cloud, SelfAuthorizingPaths(HISTORY_PATH))
-    )
+    own_paths = map(SelfAuthorizingPaths, (HISTORY_PATH, last_hour.PATH))
+    usual = UnionAuthorizer((PrivilegedGroups(MASTERS), NodeAuthorizer(caches), rbac, *of_cloud, *own_paths))
     registries: dict[GroupResource, Registry] = {}
     core = Core(
         world=world,
@@ -176,6 +175,7 @@ class ApiServer:
         self._rest = Rest(core, self.resources, operations)
         self.routes = Routes(core, self._aggregator, self.tokens, self.metrics)
         self.routes.extra |= zpages.handlers(world, __version__, self.routes.paths, config.flags)
+        self.routes.below[last_hour.PATH] = last_hour.LastHour(core, self._pools).handle
         self._recorder = self._history(store)
         self.fairness = self._fair()
         self.handle: Handler = self._chain()

@@ -37,22 +37,23 @@ class KubeletAgent:
     resources: PodResources
     server: KubeletServer
     _health: Server | None = field(default=None, init=False)
-    _renewing: list[asyncio.Task[None]] = field(default_factory=list[asyncio.Task[None]], init=False)
+    _tasks: list[asyncio.Task[None]] = field(default_factory=list[asyncio.Task[None]], init=False)
 
     async def start(self) -> None:
-        self._renewing = [asyncio.create_task(manager.run()) for manager in self.renewed]
+        self._tasks = [asyncio.create_task(manager.run()) for manager in self.renewed]
         if port := self.config.health_port:
             self._health = await serve(_healthz, self.config.health_address, port, limits=HEALTH_LIMITS)
         if self.serving:
             everywhere = ["0.0.0.0", *("::" for ip in self.config.node_ips if ":" in ip)]
             await self.server.start(everywhere, self.config.port, self.serving)
         await self.kubelet.start()
+        self._tasks.append(asyncio.create_task(self.server.history.run()))
         self.claims.drivers.start()
         await self.resources.start()
         self.csi.start()
 
     async def stop(self) -> None:
-        for task in self._renewing:
+        for task in self._tasks:
             task.cancel()
         if self._health:
             await self._health.close()

@@ -24,9 +24,11 @@ from navarch.kubelet.stats import Stats
 from navarch.kubelet.streams import port_forward, remote_command
 from navarch.kubelet.streams.port_forward import Refused
 from navarch.kubelet.streams.unread_input import UnreadInput
+from navarch.kubelet.usage_history import UsageHistory
 from navarch.machinery import integers
 from navarch.machinery.clock import World, parse_time, rfc3339
 from navarch.machinery.metrics import CONTENT_TYPE, health_text
+from navarch.machinery.selectors import parse_label_selector
 from navarch.machinery.types import Obj
 
 STREAMS = {"stdin": "input", "stdout": "output", "stderr": "error", "tty": "tty"}
@@ -80,6 +82,7 @@ class KubeletServer:
         self._disk = disk
         self._extras = extras
         self._own = node_metrics.Own(node.name, node.pods, node.runtime, lambda: node.terminations, cri.measures)
+        self.history = UsageHistory(node.name, node.pods, stats, world)
         self._started = world.now()
         self._server: Server | None = None
         self._routes: dict[str, Callable[[Request, list[str]], Awaitable[Response]]] = {
@@ -141,6 +144,8 @@ class KubeletServer:
         return any(run.running for run in self._node.runtime(pod["metadata"]["uid"]).all())
 
     async def _summary(self, request: Request, parts: list[str]) -> Response:
+        if parts[1:] == ["history"]:
+            return await self._history(request)
         if parts[1:] != ["summary"]:
             raise Refused(404, "404 page not found\n")
         node, now = self._node, self._world.now()
@@ -148,6 +153,16 @@ class KubeletServer:
             self._stats.summary, node.name, list(node.pods()), node.runtime, now, self._started, self._disk
         )
         return Response(200, orjson.dumps(made))
+
+    async def _history(self, request: Request) -> Response:
+        """GET /stats/history: the last hour of the node, or of pods of a `namespace`. It is Navarch's own, for the dashboard."""
+        if not (namespace := request.param("namespace")):
+            return Response(200, orjson.dumps(await self.history.of_node()))
+        try:
+            selector = parse_label_selector(request.param("labelSelector"))
+        except ValueError as error:
+            raise Refused(400, str(error)) from None
+        return Response(200, orjson.dumps(await self.history.of_pods(namespace, request.param("pod"), selector)))
 
     async def _metrics(self, request: Request, parts: list[str]) -> Response:
         node, stats = self._node, self._stats

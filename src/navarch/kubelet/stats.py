@@ -55,6 +55,10 @@ class Stats:
         for key in self._seen.keys() - keys:
             del self._seen[key]
 
+    def of_pod(self, pod: Obj) -> Usage | None:
+        """Reads a pod's total alone, which is cheap; None where it has no cgroup."""
+        return self.reader.usage(self._tree.of_pod(pod))
+
     def pods(self, pods: Sequence[Obj], runtime: Any) -> Iterator[PodUse]:
         """`runtime(uid)` is what the runtime has of a pod."""
         for pod in pods:

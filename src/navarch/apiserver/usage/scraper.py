@@ -46,7 +46,7 @@ def kubelets(pools: Pools, world: World) -> Source:
     return sample
 
 
-def _speaks(node: Obj) -> bool:
+def speaks(node: Obj) -> bool:
     """Whether its kubelet has been heard of lately: nobody waits for one that is lost."""
     conditions = (node.get("status") or {}).get("conditions") or ()
     return not any(c.get("type") == "Ready" and c.get("status") == "Unknown" for c in conditions)
@@ -103,7 +103,7 @@ class Scraper:
 
     async def _round(self) -> None:
         self._sampled = self._world.monotonic()
-        nodes = [node for node in self._nodes() if _speaks(node)]
+        nodes = [node for node in self._nodes() if speaks(node)]
         gone = self._last.keys() - {node["metadata"]["name"] for node in nodes}
         for name in gone:
             self._last.pop(name)
