@@ -83,6 +83,8 @@ if TYPE_CHECKING:
     from navarch.history.recorder import Recorder
 
 MASTERS = "system:masters"
+EXPLAIN_PATH = "/navarch/explain"
+"""`why/endpoint.py` answers here, with what the user may read."""
 SYSTEM = User("system:apiserver", groups=(MASTERS, "system:authenticated"))
 
 

@@ -34,6 +34,7 @@ from navarch.machinery.clock import RealWorld, World
 from navarch.store.engines import StoreAddress
 from navarch.store.interface import Store
 from navarch.store.memory import MemoryStore
+from navarch.why import endpoint as explanations
 from navarch.why import pod_endpoint
 
 if TYPE_CHECKING:
@@ -85,6 +86,7 @@ class ApiProcess:
     ) -> ApiProcess:
         """Returns when it is ready, and closes the store when it stops. `prepare` is called before the first request is answered."""
         server = ApiServer(store, world, config)
+        explanations.serve(server)
         tls = TlsConfig(
             certificate=serving.certificate,
             key=serving.key,

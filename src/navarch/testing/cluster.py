@@ -22,6 +22,7 @@ if TYPE_CHECKING:
     from navarch.cluster.forks.origin import Origin
     from navarch.testing.client import Client
     from navarch.testing.containers import ContainerCluster
+    from navarch.why.explanation import Explanation
 
 T = TypeVar("T")
 START_SECONDS = 60.0
@@ -108,6 +109,15 @@ class Cluster:
         path = self.directory / f"kubeconfig-{self._users}"
         write_kubeconfig(path, self.url, authority.pem, authority.client(user, *groups))
         return path
+
+    def why(self, what: str, namespace: str = "default") -> Explanation:
+        """Explains an object such as `deployment/web`, as `navarch why` does. Raises StatusError where it is not there."""
+        from navarch.why.explanation import Explanation, Question
+
+        kind, _, name = what.partition("/")
+        found = self.client.get(kind, name, namespace)
+        question = Question(found["apiVersion"], found["kind"], namespace, name)
+        return Explanation.from_json(self.client.raw("GET", question.path))
 
     @contextmanager
     def fork(self) -> Generator[Cluster]:

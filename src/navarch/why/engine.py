@@ -6,18 +6,23 @@ A check is a pure function of `Facts`. Where it wants one that is not there yet,
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from contextlib import suppress
 from itertools import groupby
 from typing import Any, Literal, NamedTuple, TypeVar
 from urllib.parse import quote, urlencode
 
+import orjson
+
 from navarch.client.interface import Resource
+from navarch.machinery.trees import get
 from navarch.machinery.types import Obj
 
 T = TypeVar("T")
 
 
 class Finding(NamedTuple):
-    result: Literal["ok", "failed", "unknown"]
+    result: Literal["ok", "waiting", "failed", "unknown"]
+    """`waiting` is on its way, and will get there without help."""
     reason: str
     remedy: str = ""
     details: Sequence[str] = ()
@@ -35,6 +40,22 @@ class _Missing(Exception):
 
 Fetch = Callable[[str], Any]
 """Reads a path of the API as the asking user. Returns None where nothing is there, and raises Unknown where it is refused."""
+
+
+def decoded(status: int, content_type: str, body: bytes) -> Any:
+    """Makes of an HTTP answer what a `Fetch` returns: JSON or text. The items of a list get their kind."""
+    if status == 404:
+        return None
+    found: Any = body.decode(errors="replace")
+    if "json" in content_type:
+        with suppress(ValueError):
+            found = orjson.loads(body)
+    if status >= 300:
+        raise Unknown(get(found, "message") or str(found).strip() or f"the server answers with {status}")
+    if (kind := str(get(found, "kind"))).endswith("List") and not get(found, "metadata", "name"):
+        for item in found.get("items") or ():
+            item.setdefault("kind", kind.removesuffix("List"))
+    return found
 
 
 class Facts:
@@ -55,7 +76,7 @@ class Facts:
 
     def list(self, resource: Resource, namespace: str = "", **query: str) -> Sequence[Obj]:
         found = self.at(f"{resource.path(quote(namespace, safe=''))}?{urlencode(query)}")
-        return found["items"] if found else ()
+        return (found.get("items") or ()) if found else ()
 
 
 def run(
@@ -74,6 +95,15 @@ def run(
                 found.append(Finding("unknown", str(unknown)))
             yield from (finding._replace(check=name) for finding in found)
             break
+
+
+def settle(read: Callable[[], T], facts: Facts, fetch: Fetch) -> T:
+    """Returns the value of a function that reads `facts`. Raises Unknown."""
+    while True:
+        try:
+            return read()
+        except _Missing as missing:
+            facts.answers[missing.args[0]] = _answer(fetch, missing.args[0])
 
 
 def _answer(fetch: Fetch, path: str) -> Any:

@@ -1,0 +1,163 @@
+"""Makes the situations of tests/api/why/situations/*.yaml on a real API server, and asks `why` about them.
+
+Each file has a server, and each situation a namespace, for which `$ns` stands. A situation has a `name`, `steps`, what to `ask`
+(KIND/NAME), and the `cause` and `remedy` that must come, in which `*` stands for anything. `result` is `failed` where there is a
+cause, unless it says `waiting`. `finds` lists further patterns for the whole answer. With `rights` (the rules of a Role), somebody
+asks who has only those; `hides` lists what they must not be told. The answer is waited for, so a situation has to last.
+
+    - apply: OBJECT or [OBJECTS]           what has no namespace is deleted afterwards
+    - patch: [KIND/NAME, MERGE PATCH]      a NAME with `*` means all that match, and waits for one
+    - status: [KIND/NAME, MERGE PATCH]     as a kubelet or another controller would write it
+    - event: [KIND/NAME, REASON, MESSAGE]  a warning
+    - delete: KIND/NAME
+    - wait: [KIND/NAME, PART]              until the object has all that the part has
+
+There are two hollow nodes, and the node `by-hand`, which is ready and has no kubelet: pods with that `nodeName` keep the status
+that a step writes. An entry of a file that has no `name` is there for its anchors.
+"""
+
+from __future__ import annotations
+
+import itertools
+import json
+import os
+import re
+import time
+from collections.abc import Iterator
+from contextlib import ExitStack, suppress
+from functools import partial
+from pathlib import Path
+from typing import Any
+
+import yaml
+
+from navarch.machinery.clock import rfc3339, rfc3339_micro
+from navarch.machinery.errors import StatusError
+from navarch.machinery.types import Obj
+from navarch.testing import Cluster
+from navarch.why.explanation import Explanation, Question
+
+BY_HAND = "by-hand"
+SECONDS = float(os.environ.get("NAVARCH_TEST_WHY_SECONDS", "20"))
+"""An answer is waited for so long. Make it short while you write a table."""
+_numbers = itertools.count(1)
+
+
+def read(table: Path) -> list[Obj]:
+    return [each for each in yaml.load(table.read_bytes(), yaml.CSafeLoader) if "name" in each]
+
+
+def like(text: str, pattern: str) -> bool:
+    return bool(re.fullmatch(".*".join(map(re.escape, pattern.split("*"))), text, re.DOTALL))
+
+
+def _has(whole: Any, part: Any) -> bool:
+    if isinstance(part, dict):
+        return isinstance(whole, dict) and all(_has(whole.get(key), value) for key, value in part.items())
+    if isinstance(part, list):
+        return isinstance(whole, list) and all(any(_has(each, wanted) for each in whole) for wanted in part)
+    return whole == part
+
+
+def keep_node(cluster: Cluster) -> None:
+    """Makes the node `by-hand`, or renews its lease."""
+    client, now = cluster.client, time.time()
+    if not client.list("nodes", fields=f"metadata.name={BY_HAND}"):
+        ready = {"type": "Ready", "status": "True", "lastHeartbeatTime": rfc3339(now)}
+        node = {"spec": {"taints": [{"key": BY_HAND, "effect": "NoSchedule"}]}, "status": {"conditions": [ready]}}
+        client.create({"apiVersion": "v1", "kind": "Node", "metadata": {"name": BY_HAND}, **node})
+    lease = {"metadata": {"name": BY_HAND}, "spec": {"holderIdentity": BY_HAND, "renewTime": rfc3339_micro(now)}}
+    client.apply({"apiVersion": "coordination.k8s.io/v1", "kind": "Lease", **lease}, "kube-node-lease")
+
+
+class Stage:
+    """A namespace in which one situation is made. Its methods are the steps."""
+
+    def __init__(self, cluster: Cluster, afterwards: ExitStack) -> None:
+        self.cluster, self.client, self.afterwards = cluster, cluster.client, afterwards
+        self.namespace = f"s{next(_numbers)}"
+        self.client.create({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": self.namespace}})
+        self.client.apply({"apiVersion": "v1", "kind": "ServiceAccount", "metadata": {"name": "default"}}, self.namespace)
+
+    def find(self, what: str) -> list[Obj]:
+        kind, _, name = what.partition("/")
+        listed = partial(self.client.list, kind, self.namespace)
+        return self.client.wait(lambda: [each for each in listed() if like(each["metadata"]["name"], name)])
+
+    def _each(self, what: str) -> Iterator[tuple[str, str]]:
+        return ((what.partition("/")[0], each["metadata"]["name"]) for each in self.find(what))
+
+    def apply(self, *objects: Obj) -> None:
+        for obj in objects:
+            (made,) = self.client.apply(obj, obj["metadata"].get("namespace", self.namespace))
+            if made["kind"] == "CustomResourceDefinition":
+                self.wait(f"crd/{made['metadata']['name']}", {"status": {"conditions": [{"type": "Established", "status": "True"}]}})
+            elif "namespace" not in made["metadata"]:
+                self.afterwards.callback(self._remove, made["kind"], made["metadata"]["name"])
+
+    def _remove(self, kind: str, name: str) -> None:
+        with suppress(StatusError):
+            self.client.delete(kind, name)
+
+    def patch(self, what: str, patch: Obj, subresource: str = "") -> None:
+        for kind, name in self._each(what):
+            self.client.patch(kind, name, patch, self.namespace, subresource=subresource)
+
+    def status(self, what: str, status: Obj) -> None:
+        self.patch(what, {"status": status}, "status")
+
+    def event(self, what: str, reason: str, message: str) -> None:
+        for obj in self.find(what):
+            about = {key: obj["metadata"].get(key, "") for key in ("name", "namespace", "uid")}
+            about |= {"apiVersion": obj["apiVersion"], "kind": obj["kind"]}
+            said = {"type": "Warning", "reason": reason, "message": message, "lastTimestamp": rfc3339(time.time())}
+            event = {"apiVersion": "v1", "kind": "Event", "metadata": {"name": f"said-{next(_numbers):06}"}, **said}
+            self.client.create({**event, "involvedObject": about}, about["namespace"])
+
+    def delete(self, what: str) -> None:
+        for kind, name in self._each(what):
+            self.client.delete(kind, name, self.namespace)
+
+    def wait(self, what: str, part: Obj) -> None:
+        self.client.wait(lambda: all(_has(each, part) for each in self.find(what)))
+
+    def ask(self, what: str, user: str = "") -> Explanation:
+        obj = self.find(what)[0]
+        path = Question(obj["apiVersion"], obj["kind"], self.namespace, obj["metadata"]["name"]).path
+        if not user:
+            return Explanation.from_json(self.client.raw("GET", path))
+        from navarch.cluster.adminapi import AdminApi
+
+        return Explanation.from_json(AdminApi(yaml.safe_load(self.cluster.kubeconfig_for(user).read_text())).get(path))
+
+    def grant(self, rules: list[Obj]) -> str:
+        """Returns a user who has these rights in the namespace, and no others."""
+        common = {"apiVersion": "rbac.authorization.k8s.io/v1", "metadata": {"name": "asker"}}
+        binding = {"roleRef": {"kind": "Role", "name": "asker"}, "subjects": [{"kind": "User", "name": "asker"}]}
+        self.apply({**common, "kind": "Role", "rules": rules}, {**common, "kind": "RoleBinding", **binding})
+        return "asker"
+
+
+def play(cluster: Cluster, situation: Obj) -> None:
+    """Makes a situation, and fails unless `why` comes to say what the table says."""
+    keep_node(cluster)
+    with ExitStack() as afterwards:
+        stage = Stage(cluster, afterwards)
+        situation = json.loads(json.dumps(situation).replace("$ns", stage.namespace))
+        for step in situation.get("steps", ()):
+            ((verb, arguments),) = step.items()
+            getattr(stage, verb)(*(arguments if isinstance(arguments, list) else [arguments]))
+        user = stage.grant(situation["rights"]) if "rights" in situation else ""
+        cause, remedy = situation.get("cause", ""), situation.get("remedy", "")
+        result, said = situation.get("result", "failed" if cause else "ok"), list[Explanation]()
+
+        def holds() -> bool:
+            said[:] = [found := stage.ask(situation["ask"], user)]
+            more = all(like(str(found), f"*{each}*") for each in situation.get("finds", ()))
+            return more and found.result == result and like(found.cause, cause) and like(found.remedy, remedy)
+
+        with suppress(TimeoutError):
+            cluster.client.wait(holds, situation.get("seconds", SECONDS))
+            assert not [each for each in situation.get("hides", ()) if each in json.dumps(said[0].to_json())]
+            return
+        raise AssertionError(f"expected {result}:\n{cause}\n  {remedy}\nbut why says:\n{said[0] if said else 'nothing'}")
