@@ -77,7 +77,9 @@ class Stage:
         self.cluster, self.client, self.afterwards = cluster, cluster.client, afterwards
         self.namespace = f"s{next(_numbers)}"
         self.client.create({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": self.namespace}})
-        self.client.apply({"apiVersion": "v1", "kind": "ServiceAccount", "metadata": {"name": "default"}}, self.namespace)
+        self.client.apply(
+            {"apiVersion": "v1", "kind": "ServiceAccount", "metadata": {"name": "default"}}, self.namespace
+        )
 
     def find(self, what: str) -> list[Obj]:
         kind, _, name = what.partition("/")
@@ -91,7 +93,10 @@ class Stage:
         for obj in objects:
             (made,) = self.client.apply(obj, obj["metadata"].get("namespace", self.namespace))
             if made["kind"] == "CustomResourceDefinition":
-                self.wait(f"crd/{made['metadata']['name']}", {"status": {"conditions": [{"type": "Established", "status": "True"}]}})
+                self.wait(
+                    f"crd/{made['metadata']['name']}",
+                    {"status": {"conditions": [{"type": "Established", "status": "True"}]}},
+                )
             elif "namespace" not in made["metadata"]:
                 self.afterwards.callback(self._remove, made["kind"], made["metadata"]["name"])
 
@@ -160,4 +165,6 @@ def play(cluster: Cluster, situation: Obj) -> None:
             cluster.client.wait(holds, situation.get("seconds", SECONDS))
             assert not [each for each in situation.get("hides", ()) if each in json.dumps(said[0].to_json())]
             return
-        raise AssertionError(f"expected {result}:\n{cause}\n  {remedy}\nbut why says:\n{said[0] if said else 'nothing'}")
+        raise AssertionError(
+            f"expected {result}:\n{cause}\n  {remedy}\nbut why says:\n{said[0] if said else 'nothing'}"
+        )

@@ -96,7 +96,7 @@ def make_core(store: Store, world: World, config: ApiServerConfig) -> tuple[Core
     caches = CacheSet(store, scheme.kinds)
     rbac = RbacAuthorizer(caches)
     of_cloud = [config.cloud.authorizer(rbac, lambda *which: core.lookup(*which))] if config.cloud else []
-    own_paths = map(SelfAuthorizingPaths, (HISTORY_PATH, last_hour.PATH))
+    own_paths = map(SelfAuthorizingPaths, (HISTORY_PATH, EXPLAIN_PATH, last_hour.PATH))
     usual = UnionAuthorizer((PrivilegedGroups(MASTERS), NodeAuthorizer(caches), rbac, *of_cloud, *own_paths))
     registries: dict[GroupResource, Registry] = {}
     core = Core(

@@ -58,7 +58,7 @@ def _answer(question: Question, reader: _Reader, now: float) -> Response:
     except Unknown as error:
         code, reason = (403, "Forbidden") if reader.last_status == 403 else (503, "ServiceUnavailable")
         refusal = errors.StatusError(code, reason, str(error))
-    return Response(refusal.code, orjson.dumps(refusal.status()))
+    return Response(refusal.code, orjson.dumps(refusal.to_status()))
 
 
 class _Reader:

@@ -9,14 +9,11 @@ from __future__ import annotations
 
 from importlib import import_module
 
-from navarch.client import resources
 from navarch.client.interface import Resource
 from navarch.why import generic
 from navarch.why.subject import Checks
 
-KINDS: dict[Resource, str] = {
-    resources.CONFIG_MAPS: "generic",
-}
+KINDS: dict[Resource, str] = {}
 """A resource, at the version that the checks read -> its module in `why/`, which is imported when it is first needed."""
 
 

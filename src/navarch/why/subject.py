@@ -66,7 +66,7 @@ class Subject:
         """Returns the object's warning events, the newest first."""
         selector = f"involvedObject.uid={uid_of(self.obj)},type=Warning"
         events = self.facts.list(EVENTS, self.namespace or "default", fieldSelector=selector)
-        return sorted(reversed(events), key=last_seen, reverse=True)
+        return sorted(events, key=last_seen)[::-1]
 
 
 Checks = Mapping[str, Callable[[Subject], Iterable[Finding]]]
@@ -74,7 +74,10 @@ Checks = Mapping[str, Callable[[Subject], Iterable[Finding]]]
 
 def _most_telling(pod: Obj) -> tuple[bool, bool, str]:
     """Sorts pods that have met with something before those that only start."""
-    states = (*get(pod, "status", "initContainerStatuses", default=()), *get(pod, "status", "containerStatuses", default=()))
+    states = (
+        *get(pod, "status", "initContainerStatuses", default=()),
+        *get(pod, "status", "containerStatuses", default=()),
+    )
     usual = (None, "ContainerCreating", "PodInitializing")
     troubled = any(each.get("restartCount") or get(each, "state", "waiting", "reason") not in usual for each in states)
     return is_deleting(pod), not troubled, key_of(pod).name
