@@ -19,6 +19,7 @@ SECTIONS = {
         "up": "Bring up a cluster on this machine.",
         "down": "Take a cluster off this machine.",
         "status": "Say how a cluster and its parts are.",
+        "dashboard": "Show a cluster in a browser.",
         "kubectl": "Run kubectl against a cluster.",
         "kubeconfig": "Print an admin kubeconfig.",
         "certificate": "List, renew and revoke certificates.",

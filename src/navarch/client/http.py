@@ -13,6 +13,7 @@ from urllib.parse import urlencode, urlsplit
 import orjson
 
 from navarch.client.interface import ListResult, PatchType, Resource, WatchEvent
+from navarch.client.kubeconfig import Access, load
 from navarch.http.client import Answer, Headers, Pool
 from navarch.http.identity import Identity
 from navarch.machinery.errors import StatusError
@@ -87,9 +88,10 @@ class HttpClient:
     def from_kubeconfig(path: Path, user_agent: str = "navarch", *, anonymous: bool = False) -> HttpClient:
         """Makes a client by the current context; `anonymous`: to its server, without its identity. Raises ValueError for a kubeconfig that
         cannot be used."""
-        from navarch.client.kubeconfig import load
+        return HttpClient.from_access(load(path), user_agent, anonymous=anonymous)
 
-        found = load(path)
+    @staticmethod
+    def from_access(found: Access, user_agent: str = "navarch", *, anonymous: bool = False) -> HttpClient:
         context = ssl.create_default_context(cadata=found.ca.decode() or None)
         if anonymous:
             return HttpClient(found.server, user_agent=user_agent, tls=context)

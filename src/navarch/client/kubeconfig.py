@@ -29,6 +29,11 @@ def load(path: Path) -> Access:
     content: Any = yaml.load(path.read_bytes(), Loader=getattr(yaml, "CSafeLoader", yaml.SafeLoader))
     if not isinstance(content, dict):
         raise ValueError(f"{path} is not a kubeconfig")
+    return access_of(content, path)
+
+
+def access_of(content: dict[str, Any], path: Path) -> Access:
+    """Reads a kubeconfig that is parsed already; the files that it names are beside `path`. Raises as `load` does."""
     context = _named(content, "contexts", content.get("current-context", ""), path)["context"]
     cluster = _named(content, "clusters", context.get("cluster", ""), path)["cluster"]
     user = _named(content, "users", context.get("user", ""), path)["user"]

@@ -26,6 +26,7 @@ from navarch.cluster.component_server import Component, ComponentServer, Serving
 from navarch.cluster.errors import ClusterError
 from navarch.cluster.leadership import lead, until_lost
 from navarch.cluster.own_store import open_own
+from navarch.dashboard import with_dashboard
 from navarch.host import part_logs
 from navarch.host.files import write_atomically
 from navarch.http.server import Limits, Server, serve
@@ -107,7 +108,7 @@ class ApiProcess:
         await server.start()
         if prepare:
             await prepare(server)
-        listener.handler = server.handle
+        listener.handler = with_dashboard(server.handle)
         ready.set()
         api = ApiProcess(server, store, listener)
         if serving.etcd_socket:

@@ -15,7 +15,10 @@ from navarch.machinery.types import Obj
 
 Row = Callable[[Obj, float], list[Any]]
 """(object, now in seconds since the epoch) -> one cell for each of the kind's columns."""
-IncludeObject = Literal["None", "Metadata", "Object"]
+IncludeObject = Literal["None", "Metadata", "Object", "Brief"]
+BRIEF: Final = ("name", "namespace", "uid", "resourceVersion", "creationTimestamp", "deletionTimestamp", "labels")
+"""The metadata of a row with `Brief`, which Kubernetes does not have: the dashboard lists thousands of pods, and their
+managed fields alone are several times all the rest."""
 
 UNKNOWN: Final = "<unknown>"
 NONE: Final = "<none>"
@@ -159,6 +162,9 @@ def _included(obj: Obj, include: IncludeObject) -> Obj | None:
         return None
     if include == "Object":
         return obj
+    if include == "Brief":
+        metadata = obj["metadata"]
+        return {"metadata": {name: metadata[name] for name in BRIEF if name in metadata}}
     return {"kind": "PartialObjectMetadata", "apiVersion": "meta.k8s.io/v1", "metadata": obj["metadata"]}
 
 

@@ -128,7 +128,7 @@ class Rest:
         if watch and output.media == YAML:
             raise errors.not_acceptable(WATCHABLE)
         include = request.param("includeObject") if output.kind == "Table" else ""
-        if include not in ("", "None", "Metadata", "Object"):
+        if include not in ("", "None", "Metadata", "Object", "Brief"):
             raise errors.bad_request(f'unrecognized includeObject value: "{include}"')
         return View(kind, version, output, include, self._core.world)
 
@@ -163,6 +163,7 @@ class Rest:
         return answer(page) if isinstance(page, Page) else older(page)
 
     def _watch(self, request: Request, target: RequestInfo, registry: Registry, version: Version) -> Response:
+        watch_websocket.accept_tables(request)
         view = self._view(request, registry.kind, version, watch=True)
         asked = options.list_options(request, True)
         core = self._core

@@ -7,6 +7,15 @@ from navarch.apiserver.request import Request, Response
 from navarch.http import websocket
 from navarch.machinery import errors
 
+TABLES = "table.navarch.io"
+"""A protocol that asks for events as Tables, since a browser cannot give a WebSocket the header `Accept`."""
+
+
+def accept_tables(request: Request) -> None:
+    """Gives a request that offers the protocol of Tables the header that it stands for."""
+    if TABLES in request.headers.get("sec-websocket-protocol", ""):
+        request.headers = {**request.headers, "accept": "application/json;as=Table;v=v1;g=meta.k8s.io"}
+
 
 def watched(request: Request, begin: websocket.Begin, text: bool) -> Response:
     """Raises 400 for what is no proper handshake. The protocol that carries a token is not the one that is spoken."""

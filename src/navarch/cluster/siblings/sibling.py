@@ -14,6 +14,7 @@ from navarch.apiserver.filters.responses import wire_error
 from navarch.apiserver.inprocess.transport import Connection
 from navarch.apiserver.request import Request, Response
 from navarch.apiserver.server import ApiServer
+from navarch.dashboard import with_dashboard
 from navarch.http.server import Limits, Server
 from navarch.http.tls import ServerContexts
 from navarch.machinery.clock import RealWorld
@@ -33,7 +34,7 @@ async def serve(stop_event: asyncio.Event, calls: int, connections: int, memory:
     server = ApiServer(store, RealWorld(), replace(config, history=None))  # the first process records for all
     _connect(server, link)
     await server.start(housekeeping=False)
-    listener = Server(server.handle, Limits(), Request, wire_error, ServerContexts(tls))
+    listener = Server(with_dashboard(server.handle), Limits(), Request, wire_error, ServerContexts(tls))
     listener.take_from(socket.socket(fileno=connections))
     link.tell("ready")
     ends = [asyncio.create_task(event.wait()) for event in (stop_event, link.closed)]

@@ -1,0 +1,86 @@
+"""navarch dashboard"""
+
+from __future__ import annotations
+
+import errno
+import os
+import sys
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+import click
+
+from navarch.cli.common import access, cluster_options
+
+if TYPE_CHECKING:
+    import asyncio
+
+    from navarch.dashboard.gateway import Gateway
+    from navarch.machinery.types import Obj
+
+PORT = 8090
+
+
+async def start(kubeconfig: Obj, port: int) -> Gateway:
+    """Returns a gateway that listens, with all its local routes. Raises OSError, and ValueError for the kubeconfig."""
+    from navarch.client.http import HttpClient
+    from navarch.client.kubeconfig import access_of
+    from navarch.dashboard.gateway import Gateway
+
+    gateway = Gateway(
+        HttpClient.from_access(access_of(kubeconfig, Path("kubeconfig")), "navarch-dashboard"), kubeconfig
+    )
+    await gateway.listen(port)
+    return gateway
+
+
+async def _start_somewhere(kubeconfig: Obj, port: int | None) -> Gateway:
+    try:
+        return await start(kubeconfig, PORT if port is None else port)
+    except ValueError as error:
+        raise click.ClickException(str(error)) from None
+    except OSError as error:
+        if error.errno != errno.EADDRINUSE:
+            raise
+        if port is not None:
+            raise click.ClickException(f"port {port} is taken; choose another, or leave --port out") from None
+        return await start(kubeconfig, 0)
+
+
+async def _serve(kubeconfig: Obj, port: int | None, opens: bool, stop_event: asyncio.Event) -> None:
+    import threading
+    import webbrowser
+
+    gateway = await _start_somewhere(kubeconfig, port)
+    click.echo(
+        f"The dashboard of {kubeconfig['current-context']}, with your rights, until Ctrl-C:\n\n  {gateway.url}\n"
+    )
+    if opens and (sys.platform == "darwin" or os.environ.get("DISPLAY") or os.environ.get("WAYLAND_DISPLAY")):
+        threading.Thread(target=webbrowser.open, args=(gateway.url_for_once(),), daemon=True).start()
+    else:
+        click.echo(f"On another machine, first run there: ssh -L {gateway.port}:127.0.0.1:{gateway.port} THIS-MACHINE")
+    await stop_event.wait()
+    await gateway.close()
+
+
+@click.command("dashboard")
+@cluster_options
+@click.option("--port", type=click.IntRange(0, 65535), help=f"The port on 127.0.0.1. [default: {PORT}, or a free one]")
+@click.option("--no-open", is_flag=True, help="Print the address, and open no browser.")
+def command(name: str, state_root: Path, run_root: Path, port: int | None, no_open: bool) -> None:
+    """Show the cluster in a browser: a map, every object, and why something is not well.
+
+    \b
+    navarch dashboard
+    navarch dashboard --port 9000 --no-open     # to be reached by ssh -L 9000:127.0.0.1:9000
+
+    It shows the cluster of your current context, with your rights. Whoever has the printed address has those rights, too,
+    until you end the command.
+    """
+    from navarch.dashboard import packages
+    from navarch.host.daemon import run_until_stopped
+
+    if not packages.are_there():
+        raise click.ClickException(packages.REMEDY)
+    kubeconfig = access(name, state_root, run_root)
+    run_until_stopped(lambda stop_event: _serve(kubeconfig, port, not no_open, stop_event))

@@ -1,0 +1,139 @@
+// Lists that follow the cluster: a list, then a watch over a WebSocket. Components that ask for the same share one.
+import { TABLE, pathOf, request, socket, withQuery } from "./api.js";
+import { Shared, useLayoutEffect, useShared } from "./ui.js";
+
+const REDRAW_MS = 250; // changes are gathered for so long
+const LINGER_MS = 5000; // a list that nobody shows is kept for so long, since the next view often wants it
+const POLL_MS = 15000; // for what cannot be watched
+const LONGEST_PAUSE_MS = 8000;
+const REFUSALS = [400, 401, 403, 404, 405, 406];
+const NOTHING = new Shared({ items: [], columns: [], loaded: false, error: null });
+const lists = new Map();
+
+/** Whether the server answers. */
+export const connected = new Shared(true);
+
+const keyOf = ({ metadata }) => `${metadata.namespace ?? ""}/${metadata.name}`;
+
+class List extends Shared {
+  users = 0;
+  pause = 0;
+  version = "";
+  entries = new Map();
+  columns = [];
+
+  constructor(resource, path, query, table) {
+    super(NOTHING.value);
+    Object.assign(this, { resource, path, query, table });
+  }
+
+  /** Lists, unless it knows where to go on, and watches. */
+  async start() {
+    this.stop();
+    const { signal } = (this.control = new AbortController());
+    try {
+      if (!this.version) await this.list(signal);
+      if (this.resource.verbs.includes("watch")) this.watch();
+      else this.again(POLL_MS);
+    } catch (error) {
+      if (signal.aborted) return;
+      const refused = REFUSALS.includes(error.code);
+      const unreached = !error.code || error.code === 502;
+      connected.set(!unreached);
+      if (refused) this.entries.clear();
+      if (!unreached) this.publish(error);
+      this.again(refused ? 4 * POLL_MS : this.longerPause());
+    }
+  }
+
+  stop() {
+    this.control?.abort();
+    clearTimeout(this.timer);
+    if (this.socket) Object.assign(this.socket, { onclose: null, onmessage: null }).close();
+    this.socket = null;
+  }
+
+  again(milliseconds, relist = true) {
+    if (relist) this.version = "";
+    this.timer = setTimeout(() => document.hidden || this.start(), milliseconds);
+  }
+
+  longerPause() {
+    return (this.pause = Math.min(LONGEST_PAUSE_MS, this.pause * 2 || 500));
+  }
+
+  async list(signal) {
+    const answer = await request(withQuery(this.path, this.query), { accept: this.table ? TABLE : undefined, signal });
+    this.columns = answer.columnDefinitions ?? [];
+    this.entries = new Map(this.itemsOf(answer, answer.items ?? []).map((item) => [keyOf(item), item]));
+    this.version = answer.metadata.resourceVersion;
+    connected.set(true);
+    this.publish();
+  }
+
+  /** A row of a Table looks like an object that has `cells`; `seen` is when they were printed. */
+  itemsOf(answer, objects) {
+    const { apiVersion, kind } = this.resource;
+    const seen = Date.now();
+    if (!this.table) return objects.map((object) => ({ ...object, apiVersion, kind }));
+    return (answer.rows ?? []).map(({ cells, object }) => ({ apiVersion, kind, metadata: object.metadata, cells, seen }));
+  }
+
+  watch() {
+    const path = withQuery(this.path, { ...this.query, watch: true, resourceVersion: this.version, allowWatchBookmarks: true });
+    const began = Date.now();
+    this.socket = socket(path, [this.table ? "table.navarch.io" : "watch.navarch.io"]);
+    this.socket.onmessage = ({ data }) => this.take(JSON.parse(data));
+    this.socket.onclose = ({ wasClean }) => {
+      const lasted = Date.now() - began > LONGEST_PAUSE_MS;
+      if (lasted) this.pause = 0;
+      this.again(this.longerPause(), !(wasClean && lasted)); // a browser does not tell why a socket failed; a list does
+    };
+  }
+
+  take({ type, object }) {
+    this.version = type === "ERROR" ? "" : object.metadata.resourceVersion;
+    if (type === "ERROR" || type === "BOOKMARK") return;
+    for (const item of this.itemsOf(object, [object])) {
+      if (type === "DELETED") this.entries.delete(keyOf(item));
+      else this.entries.set(keyOf(item), item);
+    }
+    this.redraw ??= setTimeout(() => this.publish(), REDRAW_MS);
+  }
+
+  publish(error = null) {
+    clearTimeout(this.redraw);
+    this.redraw = null;
+    this.set({ items: [...this.entries.values()], columns: this.columns, loaded: true, error });
+  }
+}
+
+/**
+ * Returns `{items, columns, loaded, error}`, and redraws when they change. Without a resource it returns nothing.
+ * `labels` and `fields` are selectors. With `table` the items are rows: `{apiVersion, kind, metadata, cells}`.
+ */
+export function useLive(resource, { namespace = "", name = "", labels = "", fields = "", table = false } = {}) {
+  const fieldSelector = [fields, name && `metadata.name=${name.replace(/[\\,=]/g, "\\$&")}`].filter(Boolean).join();
+  const query = { labelSelector: labels, fieldSelector, includeObject: table && "Brief" };
+  const path = resource && pathOf(resource, namespace);
+  const key = resource && withQuery(path, query);
+  if (key && !lists.has(key)) lists.set(key, new List(resource, path, query, table));
+  const list = lists.get(key);
+  useLayoutEffect(() => list && hold(key, list), [list]);
+  return useShared(list ?? NOTHING);
+}
+
+function hold(key, list) {
+  clearTimeout(list.ending);
+  list.users += 1;
+  if (!list.control) list.start();
+  return () => {
+    if (--list.users) return;
+    list.ending = setTimeout(() => lists.delete(key) && list.stop(), LINGER_MS);
+  };
+}
+
+// A tab that nobody sees costs the cluster nothing.
+document.addEventListener("visibilitychange", () => {
+  for (const list of lists.values()) document.hidden ? list.stop() : list.start();
+});

@@ -1,0 +1,98 @@
+// What every view is built from: preact with htm, shared state, and a few small components.
+// Text from the cluster is only ever a child or an attribute of an element; the content security policy refuses HTML strings.
+import { h } from "./packages/preact.js";
+import { useEffect, useLayoutEffect, useReducer, useState } from "./packages/hooks.js";
+import htm from "./packages/htm.js";
+
+export { render } from "./packages/preact.js";
+export * from "./packages/hooks.js";
+export const html = htm.bind(h);
+
+/** A value that components follow with `useShared`. */
+export class Shared {
+  listeners = new Set();
+
+  constructor(value) {
+    this.value = value;
+  }
+
+  set(value) {
+    if (value === this.value) return;
+    this.value = value;
+    for (const listener of [...this.listeners]) listener();
+  }
+}
+
+export function useShared(shared) {
+  const [, redraw] = useReducer((count) => count + 1, 0);
+  const seen = shared.value;
+  useLayoutEffect(() => {
+    shared.listeners.add(redraw);
+    if (shared.value !== seen) redraw();
+    return () => shared.listeners.delete(redraw);
+  }, [shared]);
+  return seen;
+}
+
+/** Runs `work(signal)` whenever `inputs` change. Returns `{value}` or `{error}`, and `{}` until then. */
+export function useAsync(work, inputs) {
+  const [state, setState] = useState({ inputs: [] });
+  useEffect(() => {
+    const control = new AbortController();
+    const settle = (outcome) => control.signal.aborted || setState({ ...outcome, inputs });
+    Promise.resolve(work(control.signal)).then((value) => settle({ value }), (error) => settle({ error }));
+    return () => control.abort();
+  }, inputs);
+  return inputs.every((input, index) => input === state.inputs[index]) ? state : {};
+}
+
+/** Returns the time in milliseconds, and redraws every so many seconds while the page is seen. */
+export function useNow(seconds = 5) {
+  const [, redraw] = useReducer((count) => count + 1, 0);
+  useEffect(() => {
+    const timer = setInterval(() => document.hidden || redraw(), seconds * 1000);
+    return () => clearInterval(timer);
+  }, [seconds]);
+  return Date.now();
+}
+
+/** Adds a style sheet, as in `await addStyle(new URL("object.css", import.meta.url))`. */
+export function addStyle(url) {
+  return new Promise((done) => {
+    const link = Object.assign(document.createElement("link"), { rel: "stylesheet", href: url, onload: done, onerror: done });
+    document.head.append(link);
+  });
+}
+
+/** Returns a span of seconds as kubectl prints an age. */
+export function duration(span) {
+  const seconds = Math.max(0, Math.floor(span));
+  const [minutes, hours, days] = [60, 3600, 86400].map((unit) => Math.floor(seconds / unit));
+  const both = (large, unit, small, smallUnit) => `${large}${unit}${small ? small + smallUnit : ""}`;
+  if (seconds < 120) return `${seconds}s`;
+  if (minutes < 180) return both(minutes, "m", minutes < 10 && seconds % 60, "s");
+  if (hours < 48) return both(hours, "h", hours < 8 && minutes % 60, "m");
+  if (days < 730) return both(days, "d", days < 8 && hours % 24, "h");
+  return both(Math.floor(days / 365), "y", days < 8 * 365 && days % 365, "d");
+}
+
+export const age = (timestamp, now = Date.now()) => (timestamp ? duration((now - Date.parse(timestamp)) / 1000) : "");
+export const counted = (count, word) => `${count.toLocaleString("en")} ${word}${count === 1 ? "" : "s"}`;
+
+const HEALTH_WORDS = { well: "well", waiting: "waiting", failing: "not well", done: "finished" };
+
+/** Shows health by colour and by shape: "well", "waiting", "failing" or "done". */
+export const Mark = ({ health }) => html`<span class="mark ${health}" role="img" aria-label=${HEALTH_WORDS[health]}></span>`;
+
+/** Shows an error, such as the API server's refusal. */
+export const Failure = ({ error }) => html`<p class="notice failing" role="alert">${error.message}</p>`;
+
+/** Shows a command, with a button that copies it. */
+export function Command({ text }) {
+  const [copied, setCopied] = useState("");
+  const copy = () => navigator.clipboard.writeText(text).then(() => setCopied(text), () => setCopied(""));
+  return html`<span class="command">
+    <code>${text}</code>
+    <button class="quiet" onClick=${copy} aria-label="Copy ${text}">${copied === text ? "Copied" : "Copy"}</button>
+  </span>`;
+}

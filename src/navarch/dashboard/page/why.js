@@ -1,0 +1,76 @@
+// Asks the engine of `navarch why` about an object, and shows its answer.
+import { request, withQuery } from "./api.js";
+import { Command, Mark, html, useEffect, useRef, useState } from "./ui.js";
+
+const AT_ONCE = 2; // questions under way
+const SOONEST_MS = 3000; // an object that keeps changing is not asked about more often
+const AGAIN_MS = 30000; // a cause may change although the object does not
+const waiting = new Set();
+let asking = 0;
+
+function next() {
+  for (const job of waiting) {
+    if (asking >= AT_ONCE) return;
+    waiting.delete(job);
+    asking += 1;
+    job().finally(() => {
+      asking -= 1;
+      next();
+    });
+  }
+}
+
+/** Returns `{title, well, cause, remedy, findings}` or `{error}`, and null until there is an answer or without an object. */
+export function useWhy(object) {
+  const { namespace, name, resourceVersion } = object?.metadata ?? {};
+  const path = object && withQuery("/navarch/explain", { apiVersion: object.apiVersion, kind: object.kind, namespace, name });
+  const [known, setKnown] = useState({});
+  const asked = useRef(0);
+  useEffect(() => {
+    if (!path) return;
+    let timer;
+    const ask = async () => {
+      asked.current = Date.now();
+      const answer = await request(path).catch((error) => ({ error }));
+      if (asked.current) setKnown({ path, answer });
+    };
+    const enqueue = () => {
+      timer = setTimeout(enqueue, AGAIN_MS);
+      if (!document.hidden) next(waiting.add(ask));
+    };
+    timer = setTimeout(enqueue, Math.max(100, asked.current + SOONEST_MS - Date.now())); // rows that scroll past are not asked about
+    return () => {
+      clearTimeout(timer);
+      waiting.delete(ask);
+    };
+  }, [path, resourceVersion]);
+  return path && known.path === path ? known.answer : null;
+}
+
+/** Shows a remedy: a command where it is one, else as a sentence. */
+export const Remedy = ({ text }) => (/^(kubectl|navarch) /.test(text) ? html`<${Command} text=${text} />` : html`<p class="muted">${text}</p>`);
+
+const HEALTH = { passed: "well", ok: "well", failed: "failing" };
+
+/** Says why an object is not well, and what helps; nothing where it is well. `brief`: only the cause, on one line. */
+export function Why({ object, brief = false }) {
+  const answer = useWhy(object);
+  if (answer?.error) return brief || answer.error.code === 404 ? null : html`<p class="muted">No explanation: ${answer.error.message}</p>`;
+  if (!answer?.cause) return null;
+  if (brief) return html`<span class="why-brief" title=${answer.cause}>${answer.cause}</span>`;
+  return html`<div class="why notice failing">
+    <p><strong>Why: </strong>${answer.cause}</p>
+    ${answer.remedy && html`<${Remedy} text=${answer.remedy} />`}
+    <details>
+      <summary>What was checked</summary>
+      <ul class="findings">
+        ${answer.findings.map(
+          ({ result, check, reason, details }) => html`<li>
+            <${Mark} health=${HEALTH[result] ?? "waiting"} /> <b>${check}</b>
+            <span>${reason}${details?.map((line) => html`<small>${line}</small>`)}</span>
+          </li>`,
+        )}
+      </ul>
+    </details>
+  </div>`;
+}
