@@ -66,8 +66,10 @@ from navarch.apiserver.scheme import Scheme
 from navarch.apiserver.served_resources import ServedResources
 from navarch.apiserver.storage.watchcache import CacheSet
 from navarch.apiserver.storage_map import connect_handlers, registry_for, subresource_handlers
+from navarch.apiserver.trace.tracer import Tracer
 from navarch.apiserver.usage.scraper import Scraper, kubelets
 from navarch.client.resources import FLOW_SCHEMAS, PRIORITY_LEVELS, SECRETS
+from navarch.client.trace import PATH as TRACE_PATH
 from navarch.history.config import PATH as HISTORY_PATH
 from navarch.http.client import nowhere
 from navarch.machinery import errors
@@ -96,7 +98,7 @@ def make_core(store: Store, world: World, config: ApiServerConfig) -> tuple[Core
     caches = CacheSet(store, scheme.kinds)
     rbac = RbacAuthorizer(caches)
     of_cloud = [config.cloud.authorizer(rbac, lambda *which: core.lookup(*which))] if config.cloud else []
-    own_paths = map(SelfAuthorizingPaths, (HISTORY_PATH, EXPLAIN_PATH, last_hour.PATH))
+    own_paths = map(SelfAuthorizingPaths, (HISTORY_PATH, EXPLAIN_PATH, last_hour.PATH, TRACE_PATH))
     usual = UnionAuthorizer((PrivilegedGroups(MASTERS), NodeAuthorizer(caches), rbac, *of_cloud, *own_paths))
     registries: dict[GroupResource, Registry] = {}
     core = Core(
@@ -179,6 +181,8 @@ class ApiServer:
         self.routes.extra |= zpages.handlers(world, __version__, self.routes.paths, config.flags)
         self.routes.below[last_hour.PATH] = last_hour.LastHour(core, self._pools).handle
         self._recorder = self._history(store)
+        self.tracer = Tracer(core)
+        self.routes.below[TRACE_PATH] = self.tracer.handle
         self.fairness = self._fair()
         self.handle: Handler = self._chain()
         """Answers an HTTP request: all filters, then the resource or path it names."""
@@ -196,7 +200,15 @@ class ApiServer:
         authenticator = Union(self._authenticators())
         decide, limit = self.core.authorizer.authorize, self._limit(counted)
         filters = standard_filters(
-            self.world, self.core.store, authenticator, anonymous, decide, counted, limit, self.audit
+            self.world,
+            self.core.store,
+            authenticator,
+            anonymous,
+            decide,
+            counted,
+            limit,
+            self.audit,
+            self.tracer.with_trace,
         )
         return build(self._dispatch, filters)
 

@@ -28,6 +28,7 @@ SECTIONS = {
         "upgrade": "Move to a new Navarch or release of Kubernetes, or back.",
         "store": "Check a cluster's store, and look after it.",
         "why": "Say why a pod is where it is, or what stops a connection.",
+        "trace": "Follow a change through every part of the cluster, with times.",
     },
     "The past": {
         "history": "Say who changed what, and when.",

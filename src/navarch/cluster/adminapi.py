@@ -8,7 +8,7 @@ import ssl
 import tempfile
 import urllib.error
 import urllib.request
-from typing import Any
+from typing import IO, Any
 
 import orjson
 
@@ -68,6 +68,10 @@ class AdminApi:
         with self._opener.open(request, timeout=timeout) as answer:
             data = answer.read()
         return orjson.loads(data) if data[:1] in b"{[" else data.decode()
+
+    def open(self, path: str) -> IO[bytes]:
+        """Returns an answer that is read line by line as it comes. Raises OSError."""
+        return self._opener.open(urllib.request.Request(self.server + path, headers=self.headers), timeout=60)
 
     def ready(self) -> bool:
         with contextlib.suppress(OSError):

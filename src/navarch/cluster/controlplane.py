@@ -19,6 +19,7 @@ from navarch.apiserver.filters.responses import wire_error
 from navarch.apiserver.inprocess.transport import InProcessTransport
 from navarch.apiserver.request import Handler, Request, Response, User
 from navarch.apiserver.server import ApiServer
+from navarch.apiserver.trace.follower import Deciders
 from navarch.client.http import HttpClient
 from navarch.client.interface import Client
 from navarch.cluster import pki, store_monitor, workqueue_metrics
@@ -32,6 +33,7 @@ from navarch.host.files import write_atomically
 from navarch.http.server import Limits, Server, serve
 from navarch.http.tls import TlsConfig
 from navarch.machinery.clock import RealWorld, World
+from navarch.machinery.types import Key
 from navarch.store.engines import StoreAddress
 from navarch.store.interface import Store
 from navarch.store.memory import MemoryStore
@@ -211,6 +213,7 @@ class ControlPlane:
         `config` has the cluster's `pod_cidrs`; `signing` is the certificate and the key that sign others; `more` are
         controllers besides upstream's."""
         pod_endpoint.serve(self._server, self)
+        self._server.tracer.deciders = Deciders(self._reasons, self._choice)
         async with (
             asyncio.TaskGroup() as group
         ):  # what holds up the one (a list that cannot be read) is not the other's
@@ -220,6 +223,16 @@ class ControlPlane:
             if scheduler:
                 with part_logs.acting_as(part_logs.SCHEDULER):
                     group.create_task(self._start_scheduler())
+
+    def _reasons(self, account: str, key: Key) -> Sequence[str]:
+        """Returns the last reasons of the controller that is named as its service account is, but for hyphens."""
+        loops = self.controllers.loops.values() if self.controllers else ()
+        why = next((loop.why(key) for loop in loops if loop.name.replace("-", "") == account.replace("-", "")), None)
+        return why.reasons if why else ()
+
+    def _choice(self, pod: Key) -> tuple[int, int]:
+        decision = self.scheduler and self.scheduler.decision(pod)
+        return (decision.feasible, decision.total) if decision else (0, 0)
 
     async def _start_controllers(
         self, config: Any, root_ca: str, signing: tuple[bytes, bytes] | None, more: Sequence[Entry]

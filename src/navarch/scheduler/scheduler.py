@@ -478,6 +478,10 @@ class Scheduler:
 
     # -- saying why
 
+    def decision(self, pod: Key) -> Decision | None:
+        """Returns the last decision about a pod, while it is remembered."""
+        return self._decisions.get(pod)
+
     def why(self, namespace: str, name: str) -> dict[str, Any] | None:
         """The last decision about a pod, and the nodes as they look to it now; None for a pod that is not known."""
         pod = self._pods.get(namespace, name)

@@ -6,6 +6,8 @@ from collections.abc import Callable, Iterable, Sequence
 from typing import Generic, NamedTuple, TypeVar
 from weakref import ref
 
+import orjson
+
 from navarch.api.kind import Kind
 from navarch.apiserver.admission.interface import AdmissionRequest, Plugin
 from navarch.machinery import errors
@@ -13,6 +15,8 @@ from navarch.machinery.errors import StatusError
 from navarch.machinery.types import GroupResource
 
 REMEMBERED = 50_000
+Observer = Callable[[AdmissionRequest, Sequence[str], Sequence[str] | None], None]
+"""Is told of a phase that has passed: the plugins that were asked, and in the mutating one those that changed the object."""
 
 
 class BasePlugin:
@@ -69,6 +73,7 @@ class Chain:
 
     def __init__(self) -> None:
         self.plugins: tuple[Plugin, ...] = ()
+        self.observer: Observer | None = None
         self._plans = Memo(self._plan)
 
     def install(self, plugins: Sequence[Plugin]) -> None:
@@ -80,19 +85,31 @@ class Chain:
     async def admit(self, request: AdmissionRequest) -> None:
         """The mutating phase; a second round where the first leaves the object unsettled."""
         plugins = self._plans.get(request).admit
-        for plugin in plugins:
-            if plugin.handles(request):
-                await plugin.admit(request)
-        if request.needs_reinvocation:
-            request.is_reinvocation = True
+        observer = self.observer
+        asked: list[str] = []
+        changers: list[str] = []
+        for second in (False, True):
             for plugin in plugins:
                 if plugin.handles(request):
+                    before = observer and orjson.dumps(request.object)
                     await plugin.admit(request)
+                    asked.append(plugin.name)
+                    if before and before != orjson.dumps(request.object):
+                        changers.append(plugin.name)
+            if second or not request.needs_reinvocation:
+                break
+            request.is_reinvocation = True
+        if observer:
+            observer(request, asked, changers)
 
     async def validate(self, request: AdmissionRequest) -> None:
+        asked: list[str] = []
         for plugin in self._plans.get(request).validate:
             if plugin.handles(request):
                 await plugin.validate(request)
+                asked.append(plugin.name)
+        if self.observer:
+            self.observer(request, asked, None)
 
     async def review(self, request: AdmissionRequest) -> None:
         """Both phases, for requests whose object is not stored."""

@@ -40,6 +40,7 @@ def standard_filters(
     metrics: RequestMetrics,
     limit: Filter,
     audit: Audit | None = None,
+    trace: Filter | None = None,
 ) -> list[Filter]:
     """`limit` bounds how much is under way at once."""
     return [
@@ -54,5 +55,6 @@ def standard_filters(
         *([audit.with_audit] if audit else []),
         lambda handler: with_impersonation(handler, decide),
         limit,
+        *([trace] if trace else []),
         lambda handler: with_authorization(handler, decide),
     ]

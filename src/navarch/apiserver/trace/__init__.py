@@ -1,0 +1,1 @@
+"""Follows a change through the cluster while somebody traces it."""

@@ -1,0 +1,113 @@
+"""A trace follows a change through the cluster, and shows nobody more than they may read."""
+
+from __future__ import annotations
+
+import json
+import subprocess
+import sys
+import urllib.error
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack
+from pathlib import Path
+
+import pytest
+from tests.support.objects import deployment, pod
+
+from navarch.client.trace import PATH, Step, follow
+from navarch.cluster.adminapi import AdminApi
+from navarch.cluster.certificates import Authority
+from navarch.cluster.pki import kubeconfig_with
+from navarch.testing import Cluster
+
+DEPLOYMENTS = "/apis/apps/v1/namespaces/default/deployments"
+RBAC = "rbac.authorization.k8s.io"
+
+
+@pytest.fixture(scope="module")
+def shared() -> Iterator[Cluster]:
+    with Cluster(nodes=2) as cluster:
+        yield cluster
+
+
+def api_of(cluster: Cluster, user: str, *groups: str) -> AdminApi:
+    file = Path(cluster.kubeconfig)
+    authority = Authority(file.with_name("ca.crt").read_bytes(), file.with_name("ca.key").read_bytes())
+    return AdminApi(kubeconfig_with(authority.pem, authority.client(user, *groups), file.with_name("url").read_text()))
+
+
+def traced(api: AdminApi, act: Callable[[], object], seconds: float = 30) -> list[Step]:
+    with api.open(PATH) as lines:
+        return list(follow(lines, act, seconds))
+
+
+def test_kubectl_apply_is_followed_to_the_endpoints(shared: Cluster, tmp_path: Path) -> None:
+    spec = {"selector": {"app": "web"}, "ports": [{"port": 80}]}
+    shared.client.create({"apiVersion": "v1", "kind": "Service", "metadata": {"name": "web"}, "spec": spec})
+    (file := tmp_path / "web.json").write_text(json.dumps(deployment("web")))
+    command = [sys.executable, "-m", "navarch.cli.main", "trace", "-o", "json", "kubectl", "apply", "-f", str(file)]
+    environment = {"KUBECONFIG": str(shared.kubeconfig), "HOME": str(tmp_path)}
+    done = subprocess.run(command, env=environment, capture_output=True, text=True, check=True, timeout=120)
+
+    steps = [Step(**json.loads(line)) for line in done.stdout.splitlines()]
+    made = shared.client.list("pods", "default", labels="app=web")[0]
+    rest = iter(steps)
+    for component, words in (
+        ("api-server", "Authenticated by a client certificate as kubernetes-admin"),
+        ("api-server", "Authorized to create deployments"),
+        ("api-server", "Stored the new Deployment at revision"),
+        ("deployment-controller", "Created the ReplicaSet, for 1 pod. Why: no replica set has the current template"),
+        ("replicaset-controller", "Why: 0 of 1 pods exist"),
+        ("scheduler", f"Chose node {made['spec']['nodeName']}: the Pod fits on 2 of 2 nodes"),
+        ("node", "The Pod is ready."),
+        ("endpointslice-controller", f"Added {made['status']['podIP']} to the ready endpoints of Service web"),
+    ):
+        assert any(step.component == component and words in step.text for step in rest), (words, steps)
+    assert [step.ms for step in steps] == sorted(step.ms for step in steps)
+
+
+def test_admission_is_named_and_so_is_what_never_finishes(shared: Cluster) -> None:
+    api, big = api_of(shared, "root", "system:masters"), pod("big", requests={"cpu": "1000"})
+    steps = traced(api, lambda: api.request("POST", "/api/v1/namespaces/default/pods", big), seconds=0.5)
+    assert "ServiceAccount" in next(s.text for s in steps if "Mutating" in s.text).partition(". ")[2]
+    assert steps[-1].text == "After 0.5 s, pod/big has no node."
+
+
+def test_a_user_sees_only_what_they_may_read(shared: Cluster) -> None:
+    rule = {"apiGroups": ["apps"], "resources": ["deployments"], "verbs": ["create", "get"]}
+    named = {"apiVersion": f"{RBAC}/v1", "metadata": {"name": "deployer"}}
+    shared.client.create({**named, "kind": "Role", "rules": [rule]})
+    bound = {"roleRef": {"kind": "Role", "name": "deployer"}, "subjects": [{"kind": "User", "name": "ann"}]}
+    shared.client.create({**named, "kind": "RoleBinding", **bound})
+    ann = api_of(shared, "ann")
+
+    def act() -> None:
+        shared.client.create(deployment("of-another"))
+        ann.request("POST", DEPLOYMENTS, deployment("hers"))
+        with pytest.raises(urllib.error.HTTPError):
+            ann.request("DELETE", f"{DEPLOYMENTS}/hers")
+        shared.client.wait(lambda: shared.client.get("deployments", "hers")["status"].get("availableReplicas"))
+
+    steps = traced(ann, act, seconds=0.5)
+    assert {step.about for step in steps} <= {"deployment", "deployment/hers", ""}
+    told = " ".join(step.text for step in steps)
+    assert 'allowed by RoleBinding "deployer/default"' in told
+    assert "Refused it with 403" in told
+    assert "hers-" not in told
+
+
+def test_a_user_has_few_traces_and_gets_them_back(shared: Cluster) -> None:
+    bob = api_of(shared, "bob")
+
+    def opens() -> bool:
+        try:
+            with bob.open(PATH):
+                return True
+        except urllib.error.HTTPError as error:
+            assert error.code == 429
+            return False
+
+    with ExitStack() as stack:
+        for _ in range(4):
+            stack.enter_context(bob.open(PATH)).readline()
+        assert not opens()
+    shared.client.wait(opens)
