@@ -30,6 +30,9 @@ SECTIONS = {
         "why": "Say why a pod is where it is, or what stops a connection.",
         "trace": "Follow a change through every part of the cluster, with times.",
     },
+    "Learning": {
+        "learn": "Learn Kubernetes by repairing what is broken, lesson by lesson.",
+    },
     "The past": {
         "history": "Say who changed what, and when.",
         "get": "Print an object as it was.",

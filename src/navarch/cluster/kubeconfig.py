@@ -214,6 +214,12 @@ def add_context(own: Obj) -> None:
     _write(path, merge(existing, own) | {"current-context": existing.get("current-context") or ""})
 
 
+def use_context(own: Obj) -> None:
+    """Merges a kubeconfig into the user's file and makes its context the current one, until it is removed."""
+    path = user_file()
+    _write(path, merge(_read(path), own))
+
+
 def remember_copy(config: ClusterConfig, path: Path, admin: Obj) -> None:
     """Notes that the file has got this kubeconfig, so that it gets the next one, too."""
     with exclusively(config.pki):

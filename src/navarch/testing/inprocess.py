@@ -145,10 +145,13 @@ async def served(
     options: Options,
     origin: Origin | None = None,
     answering: Callable[[ApiServer], None] | None = None,
+    *,
+    authority: Authority | None = None,
+    port: int = 0,
 ) -> AsyncGenerator[ApiServer]:
-    """A cluster that listens on loopback, with an authority of its own; `directory` has the authority's files and the
+    """A cluster that listens on loopback, by default with a new authority; `directory` has the authority's files and the
     administrator's kubeconfig once it is ready. With an `origin` it is a fork. `answering` is called before controllers start."""
-    authority = Authority.new("navarch-testing")
+    authority = authority or Authority.new("navarch-testing")
     serving = keep_pair(directory, "server", authority.server("kube-apiserver", NAMES, [HOST, "10.96.0.1"]))
     admin = authority.client("kubernetes-admin", "system:masters")
     keep_pair(directory, "admin", admin)
@@ -164,7 +167,7 @@ async def served(
     )
     if origin:
         config = replace(origin.config, client_ca_pem=config.client_ca_pem, token_key_pem=config.token_key_pem)
-    serving_config = ServingConfig(host=HOST, port=0, certificate=serving[0], key=serving[1])
+    serving_config = ServingConfig(host=HOST, port=port, certificate=serving[0], key=serving[1])
     api = await ApiProcess.start(serving_config, config, origin.store if origin else MemoryStore(), RealWorld())
     try:
         url = f"https://{HOST}:{api.port}"

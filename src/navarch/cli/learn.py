@@ -1,0 +1,102 @@
+"""navarch learn"""
+
+from __future__ import annotations
+
+import click
+
+from navarch.cli.common import explained, printable
+from navarch.cli.verbs import VerbGroup
+from navarch.cluster import kubeconfig
+from navarch.learn import screens
+from navarch.learn.course import Course
+
+
+@click.group("learn", cls=VerbGroup, invoke_without_command=True)
+@click.pass_context
+def command(ctx: click.Context) -> None:
+    """Learn Kubernetes by repairing what is broken. Alone, it says where you are and what to type next.
+
+    \b
+    navarch learn start       the next lesson; kubectl talks to its cluster from then on
+    navarch learn check       is it repaired?
+    navarch learn stop        kubectl has its context back
+
+    It works offline and without root. Lessons that need real containers get a namespace of their own on your cluster.
+    """
+    if ctx.invoked_subcommand is None:
+        course = Course()
+        attempt = course.progress().attempt
+        _say(_lesson(course) if attempt and not attempt.solved else screens.welcome(course.progress()))
+
+
+@command.command("list")
+def list_lessons() -> None:
+    """List the lessons, and which are done."""
+    _say(screens.listing(Course().progress()))
+
+
+@command.command("start")
+@click.argument("lesson", required=False, default="")
+@click.option("--seed", type=click.IntRange(0), help="Picks the fault: the same seed, the same fault. [default: any]")
+def start(lesson: str, seed: int | None) -> None:
+    """Begin the next lesson, or one by its name or number."""
+    course = Course()
+    with explained():
+        course.start(lesson, seed)
+        _say(_lesson(course))
+
+
+@command.command("check")
+def check() -> None:
+    """Say what is still wrong. The exit status is 1 while anything is."""
+    course = Course()
+    with explained():
+        wrong = course.check()
+        _say(screens.verdict(course.progress(), *course.current(), wrong, _context()))
+    if wrong:
+        raise SystemExit(1)
+
+
+@command.command("hint")
+def hint() -> None:
+    """Give the next hint."""
+    course = Course()
+    with explained():
+        course.hint()
+        _say(screens.hint_screen(*course.current()))
+
+
+@command.command("solution")
+def solution() -> None:
+    """Show commands that repair it."""
+    with explained():
+        _say(screens.solution_screen(Course().current()[1]))
+
+
+@command.command("reset")
+def reset() -> None:
+    """Begin the same exercise again."""
+    course = Course()
+    with explained():
+        course.reset()
+        _say(_lesson(course))
+
+
+@command.command("stop")
+def stop() -> None:
+    """Tidy up, and give kubectl its context back."""
+    with explained():
+        Course().stop()
+    _say(screens.farewell(_context()))
+
+
+def _lesson(course: Course) -> str:
+    return screens.lesson_screen(course.progress(), *course.current(), _context())
+
+
+def _context() -> str:
+    return kubeconfig.merged_files()["current-context"]
+
+
+def _say(screen: str) -> None:
+    click.echo("\n".join(map(printable, screen.splitlines())))

@@ -1,0 +1,33 @@
+"""The lessons' files are complete, and those for a real cluster keep to their namespace."""
+
+from __future__ import annotations
+
+import msgspec
+import pytest
+
+from navarch.learn.lesson import BLANK, Lesson, exercise, lessons, repeated
+from navarch.learn.place import KINDS
+from navarch.machinery.yaml_text import parse_documents
+
+EXERCISES = [lesson for lesson in lessons() if lesson.cluster != "none"]
+GIVEN = {"namespace": "learn-x", "files": "/files"}
+
+
+@pytest.mark.parametrize("lesson", EXERCISES, ids=lambda lesson: lesson.name)
+def test_seeds_reach_every_fault_and_leave_no_blank(lesson: Lesson) -> None:
+    made = [exercise(lesson, seed, GIVEN) for seed in range(len(lesson.faults))]
+    assert len({each.faults[0].name for each in made}) >= 3
+    for each in made:
+        assert each.task and each.goals and each.hints
+        parts = [*each.setup, *each.faults[0].later, *each.goals]
+        rest = msgspec.structs.replace(each, setup=[], goals=[])
+        assert not BLANK.search(repr([rest, [repeated(part, part.each) for part in parts]]))
+
+
+@pytest.mark.parametrize("lesson", [each for each in EXERCISES if each.cluster == "real"], ids=lambda each: each.name)
+def test_a_lesson_on_a_real_cluster_keeps_to_its_namespace(lesson: Lesson) -> None:
+    for seed in range(len(lesson.faults)):
+        made = exercise(lesson, seed, GIVEN)
+        for step in (*made.setup, *made.faults[0].later):
+            for obj in filter(None, parse_documents(step.create.encode())):
+                assert KINDS[obj["kind"].lower()].namespaced and "namespace" not in obj["metadata"]
