@@ -13,9 +13,11 @@ from collections.abc import Callable, Generator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, contextmanager
 from http.client import HTTPConnection
+from pathlib import Path
 
 import pytest
 from tests.support.harness import ROOT, Cluster, wait_for
+from tests.support.lessons import Learner, commands, play_every_fault
 
 PROXY = "gateway.networking.k8s.io/gateway-name=shop"
 
@@ -144,3 +146,11 @@ def test_an_ingress_fans_out_and_gets_a_new_certificate_without_a_failed_request
         wait_for("another certificate", lambda: certificate() != first)
     shop.kubectl("delete", "ingress/shop")
     wait_for("no proxy", lambda: not shop.get("daemonsets,services", "-nkube-system", "-lnavarch.io/proxy")["items"])
+
+
+def test_the_lesson_on_ingress_ends_with_a_shop_that_answers(three_nodes: Cluster, tmp_path: Path) -> None:
+    def answers(learner: Learner) -> None:
+        curl = next(line for line in commands(learner.exercise().text) if line.startswith("curl"))
+        wait_for("the shop answers", lambda: "The shop is open" in learner.shell(curl))
+
+    play_every_fault(three_nodes, "ingress", tmp_path, answers)

@@ -4,18 +4,20 @@ from __future__ import annotations
 
 import os
 import re
-from collections.abc import Generator
-from contextlib import contextmanager
+import shutil
+from collections.abc import Callable, Generator
+from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
 import pytest
 from click.testing import CliRunner
-from tests.support.harness import BIN, run, wait_for
+from tests.support.harness import BIN, Cluster, run, wait_for
 
 from navarch.cli.main import cli
 from navarch.learn.course import Course
 from navarch.learn.exercise import judge
-from navarch.learn.lesson import Lesson
+from navarch.learn.lesson import Lesson, find
+from navarch.learn.real import LABEL
 
 
 class Learner:
@@ -77,6 +79,31 @@ class Learner:
 
         wait_for("nothing is wrong", solved)
         assert self.learn("check").startswith("Solved.")
+
+
+def play_every_fault(
+    cluster: Cluster, name: str, folder: Path, solved: Callable[[Learner], None] | None = None
+) -> None:
+    """Plays a lesson on a real cluster, with a learner for each fault so that they wait together."""
+    lesson = find(name)
+    assert lesson
+    with ExitStack() as stack:
+        learners = [Learner(folder / fault.name) for fault in lesson.faults]
+        for seed, learner in enumerate(learners):
+            learner.kubeconfig.parent.mkdir()
+            shutil.copy(cluster.kubeconfig, learner.kubeconfig)
+            stack.callback(learner.learn, "stop")
+            assert "own namespace learn-" in " ".join(learner.learn("start", name, "--seed", str(seed)).split())
+        for learner in learners:
+            learner.sees_the_fault()
+        for learner in learners:
+            learner.types_the_solution()
+        for learner in learners:
+            learner.passes()
+            if solved:
+                solved(learner)
+    left = cluster.get("namespaces", "-l", LABEL)["items"]
+    assert all("deletionTimestamp" in namespace["metadata"] for namespace in left)
 
 
 def commands(screen: str) -> list[str]:

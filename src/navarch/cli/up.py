@@ -135,6 +135,7 @@ def command(
     if config.has_box:
         say(f'To let `aws` and boto3 use the box: eval "$({command_for("aws env", place.name)})"')
     say(f"Try: kubectl get nodes (or navarch kubectl get nodes); {command_for('down', place.name)} takes it away.")
+    say("New to Kubernetes? Type: navarch learn. To see the cluster in your browser: navarch dashboard")
 
 
 def _was_given(ctx: click.Context, field: str) -> bool:

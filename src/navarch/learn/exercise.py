@@ -37,7 +37,7 @@ def judge(exercise: Lesson, place: Place, patience: float = 0.0) -> list[str]:
 
 
 def _take(steps: Iterable[Step], place: Place) -> None:
-    for step in (each for step in steps for each in repeated(step, step.each)):
+    for step in (each for given in steps for each in repeated(given, given.each)):
         if step.delete:
             place.api.request("DELETE", place.path(step.delete), {"gracePeriodSeconds": 0})
         for obj in filter(None, parse_documents(step.create.encode())):

@@ -133,7 +133,9 @@ class Routes(Goal, frozen=True):
         if not (service := place.get("service", name)):
             return f"{leads} a Service that is not there."
         ports = service["spec"].get("ports", ())
-        named = [port for port in ports if port["port"] == wanted.get("number") or port.get("name", 0) == wanted.get("name")]
+        named = [
+            port for port in ports if port["port"] == wanted.get("number") or port.get("name", 0) == wanted.get("name")
+        ]
         if not named:
             return f"{leads} a port that Service {name} does not have."
         if self.text not in str(place.page(name, named[0]["port"])):

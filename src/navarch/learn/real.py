@@ -18,7 +18,9 @@ def find(preferred: str, not_this: str) -> Obj | None:
 
     It tries the current context, then the preferred one, then the others. No other machine is asked."""
     files = kubeconfig.merged_files()
-    for context in sorted(kubeconfig.contexts(files), key=lambda c: c.name not in (files["current-context"], preferred)):
+    for context in sorted(
+        kubeconfig.contexts(files), key=lambda c: c.name not in (files["current-context"], preferred)
+    ):
         local = context.server.startswith("https://127.0.0.1:")
         if local and context.is_navarch and not context.forked_from and context.name != not_this:
             access = kubeconfig.only(files, context.name)

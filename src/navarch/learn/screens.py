@@ -31,7 +31,8 @@ class Block(NamedTuple):
 
 def blocks(text: str) -> list[Block]:
     found: list[Block] = []
-    for kind, lines in groupby(text.splitlines(), lambda line: line.startswith("  ") if line.strip() else None):
+    for kind, group in groupby(text.splitlines(), lambda line: line.startswith("  ") if line.strip() else None):
+        lines = list(group)
         if kind is not None:
             found.append(Block(textwrap.dedent("\n".join(lines)), True) if kind else Block(" ".join(lines)))
     return found
@@ -43,7 +44,9 @@ def where(attempt: Attempt, lesson: Lesson, current_context: str) -> str:
         return ""
     if current_context != CONTEXT:
         talks = f"talks to {current_context}" if current_context else "has no context"
-        return f"Careful: kubectl {talks} now. This leads it back to the lesson:\n  kubectl config use-context {CONTEXT}"
+        return (
+            f"Careful: kubectl {talks} now. This leads it back to the lesson:\n  kubectl config use-context {CONTEXT}"
+        )
     if lesson.cluster == "real":
         return f"kubectl now talks to your real cluster, in the lesson's own namespace {attempt.namespace} (context {CONTEXT})."
     return (
@@ -77,9 +80,13 @@ def listing(progress: Progress) -> str:
         for number, lesson in members:
             here = progress.attempt and progress.attempt.lesson == lesson.name
             mark = "done" if lesson.name in progress.done else "now" if here else ""
-            lines.append(f"  {mark:<4} {number:>2}  {lesson.name:<16} {lesson.title}{' *' * (lesson.cluster == 'real')}")
+            lines.append(
+                f"  {mark:<4} {number:>2}  {lesson.name:<16} {lesson.title}{' *' * (lesson.cluster == 'real')}"
+            )
     note = "* needs real containers, and so a cluster from `navarch up`. The others need neither root nor Linux."
-    return "\n".join(lines) + "\n\n" + _screen([note], [*_onwards(progress)[:1], ("navarch learn start 6", "any lesson")])
+    return (
+        "\n".join(lines) + "\n\n" + _screen([note], [*_onwards(progress)[:1], ("navarch learn start 6", "any lesson")])
+    )
 
 
 def verdict(progress: Progress, attempt: Attempt, lesson: Lesson, wrong: Sequence[str], current_context: str) -> str:

@@ -62,11 +62,16 @@ class Simulator:
     async def _renew(self) -> None:
         self.used = self._original.world.monotonic()
         await self._fork.aclose()
-        options, origin = Options(controllers=True, scheduler=True, nodes=MACHINES), await of_server(self._original.core)
+        options, origin = (
+            Options(controllers=True, scheduler=True, nodes=MACHINES),
+            await of_server(self._original.core),
+        )
         fork = served(self._folder, options, origin, authority=self._authority, port=self._port)
         nodes = (await self._fork.enter_async_context(fork)).core.caches[NODE_CACHE]
         self._port = int((self._folder / "url").read_text().rpartition(":")[2])
-        await until("all nodes take pods", lambda: not any(n.peek()["spec"].get("taints") for n in nodes.range()), 0.005)
+        await until(
+            "all nodes take pods", lambda: not any(n.peek()["spec"].get("taints") for n in nodes.range()), 0.005
+        )
 
 
 async def serve(home: Path, stop_event: asyncio.Event) -> None:
