@@ -16,7 +16,16 @@ from navarch.machinery.types import Obj
 Row = Callable[[Obj, float], list[Any]]
 """(object, now in seconds since the epoch) -> one cell for each of the kind's columns."""
 IncludeObject = Literal["None", "Metadata", "Object", "Brief"]
-BRIEF: Final = ("name", "namespace", "uid", "resourceVersion", "creationTimestamp", "deletionTimestamp", "labels")
+BRIEF: Final = (
+    "name",
+    "generateName",
+    "namespace",
+    "uid",
+    "resourceVersion",
+    "creationTimestamp",
+    "deletionTimestamp",
+    "labels",
+)
 """The metadata of a row with `Brief`, which Kubernetes does not have: the dashboard lists thousands of pods, and their
 managed fields alone are several times all the rest."""
 

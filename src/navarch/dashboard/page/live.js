@@ -1,5 +1,5 @@
 // Lists that follow the cluster: a list, then a watch over a WebSocket. Components that ask for the same share one.
-import { TABLE, pathOf, request, socket, withQuery } from "./api.js";
+import { TABLE, pathOf, request, socket, token, withQuery } from "./api.js";
 import { Shared, useLayoutEffect, useShared } from "./ui.js";
 
 const REDRAW_MS = 250; // changes are gathered for so long
@@ -126,12 +126,21 @@ export function useLive(resource, { namespace = "", name = "", labels = "", fiel
 function hold(key, list) {
   clearTimeout(list.ending);
   list.users += 1;
-  if (!list.control) list.start();
+  if (!list.control && !document.hidden) list.start();
   return () => {
     if (--list.users) return;
-    list.ending = setTimeout(() => lists.delete(key) && list.stop(), LINGER_MS);
+    list.ending = setTimeout(() => {
+      if (lists.get(key) === list) lists.delete(key);
+      list.stop();
+    }, LINGER_MS);
   };
 }
+
+// Whoever signs in next sees nothing of what was listed before.
+token.listeners.add(() => {
+  for (const list of lists.values()) list.stop();
+  lists.clear();
+});
 
 // A tab that nobody sees costs the cluster nothing.
 document.addEventListener("visibilitychange", () => {

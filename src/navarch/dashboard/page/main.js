@@ -1,6 +1,9 @@
 // Starts the page: takes the token from the address, finds out who the viewer is, and shows the view that the route names.
 import { discover, request, resourceNamed, resources, session, token } from "./api.js";
 import { Frame } from "./frame.js";
+import { KindsPage, canBeListed } from "./kinds.js";
+import { ListPage } from "./list.js";
+import { MapPage } from "./map.js";
 import { go, namespace, route } from "./router.js";
 import { Failure, html, render, useAsync, useShared, useState } from "./ui.js";
 
@@ -55,6 +58,9 @@ function View() {
   const [view, id, space, name] = useShared(route).parts;
   useShared(resources);
   const resource = resourceNamed(id);
+  if (!view) return html`<${MapPage} />`;
+  if (view === "kinds") return html`<${KindsPage} />`;
+  if (view === "list" && resource && canBeListed(resource)) return html`<${ListPage} key=${id} resource=${resource} />`;
   if (view === "learn") return html`<${Loaded} from="./learn/index.js" component="LearnPage" />`;
   if (view === "object" && resource && name) {
     const props = { resource, namespace: space === "-" ? "" : space, name };

@@ -50,14 +50,20 @@ export function useWhy(object) {
 /** Shows a remedy: a command where it is one, else as a sentence. */
 export const Remedy = ({ text }) => (/^(kubectl|navarch) /.test(text) ? html`<${Command} text=${text} />` : html`<p class="muted">${text}</p>`);
 
-const HEALTH = { passed: "well", ok: "well", failed: "failing" };
+/** Returns a cause as it reads beside the object's name, which it mostly begins with. */
+export function afterName(cause, { kind, metadata }) {
+  const name = `${kind} ${metadata.name} `;
+  return cause.startsWith(name) ? cause.slice(name.length).replace(/^./, (letter) => letter.toUpperCase()) : cause;
+}
+
+const HEALTH = { ok: "well", failed: "failing" };
 
 /** Says why an object is not well, and what helps; nothing where it is well. `brief`: only the cause, on one line. */
 export function Why({ object, brief = false }) {
   const answer = useWhy(object);
   if (answer?.error) return brief || answer.error.code === 404 ? null : html`<p class="muted">No explanation: ${answer.error.message}</p>`;
   if (!answer?.cause) return null;
-  if (brief) return html`<span class="why-brief" title=${answer.cause}>${answer.cause}</span>`;
+  if (brief) return html`<span class="why-brief" title=${answer.cause}>${afterName(answer.cause, object)}</span>`;
   return html`<div class="why notice failing">
     <p><strong>Why: </strong>${answer.cause}</p>
     ${answer.remedy && html`<${Remedy} text=${answer.remedy} />`}

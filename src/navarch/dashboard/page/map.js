@@ -1,0 +1,160 @@
+// The map: what is not well and why, the ways in, and nodes as boxes with their pods in them.
+import { resourceNamed } from "./api.js";
+import { atMost, boxes, doors, entries, serviceWays, troubles, workloadOf } from "./layout.js";
+import { Refused } from "./list.js";
+import { useLive } from "./live.js";
+import { go, hrefOf, hrefTo, namespace } from "./router.js";
+import { Command, Mark, counted, html, useMemo, useShared, useState } from "./ui.js";
+import { Remedy, afterName, useWhy } from "./why.js";
+
+const NAMED_PODS = 150; // where there are more, a pod is a small square
+const MOST = { boxes: 120, podsInBox: 300, ways: 30, troubles: 3, moreTroubles: 30 };
+const OTHERS = ["deployments.apps", "statefulsets.apps", "daemonsets.apps", "jobs.batch", "persistentvolumeclaims"];
+const DOORS = ["ingresses.networking.k8s.io", "gateways.gateway.networking.k8s.io", "httproutes.gateway.networking.k8s.io"];
+
+function useList(id, table = true) {
+  const resource = resourceNamed(id);
+  return { resource, ...useLive(resource, { namespace: useShared(namespace), table }) };
+}
+
+function Trouble({ trouble: { object, name, health, state, count } }) {
+  const { cause, remedy } = useWhy(object) ?? {};
+  return html`<li>
+    <${Mark} health=${health} />
+    <div>
+      <a href=${hrefTo(object)}>${name}</a>
+      <small>${object.kind}${object.metadata.namespace && ` in ${object.metadata.namespace}`}${count > 1 && `, and ${count - 1} like it`}</small>
+    </div>
+    <span class="state ${health}">${state}</span>
+    <div class="cause">${cause && html`<p>${afterName(cause, object)}</p>`}${cause && remedy && html`<${Remedy} text=${remedy} />`}</div>
+  </li>`;
+}
+
+function Troubles({ found }) {
+  const [more, setMore] = useState(false);
+  const shown = found.slice(0, more ? MOST.moreTroubles : MOST.troubles);
+  return html`<section aria-labelledby="troubles">
+    <div class="row">
+      <h2 id="troubles">Not well <span class="chip">${found.length}</span></h2>
+      ${more && found.length > shown.length && html`<a href="#/list/pods?unwell=yes">All pods that are not well</a>`}
+      ${found.length > MOST.troubles && html`<button class="quiet" aria-expanded=${more} onClick=${() => setMore(!more)}>${more ? "Show fewer" : "Show more"}</button>`}
+    </div>
+    <ul class="card troubles">${shown.map((trouble) => html`<${Trouble} key=${trouble.key} trouble=${trouble} />`)}</ul>
+  </section>`;
+}
+
+function Way({ way, lit, pressed, onPoint, onPress }) {
+  const { object, name, health, note, pods, ready } = way;
+  const behind = pods ? `${ready}/${pods.length}` : "";
+  return html`<li class="way ${lit ? "lit" : ""}" onMouseEnter=${() => onPoint(way.key)} onMouseLeave=${() => onPoint("")}>
+    ${health ? html`<${Mark} health=${health} />` : html`<span></span>`}
+    <div>
+      <a href=${hrefTo(object)}>${name}</a>${!namespace.value && html` <span class="muted">${object.metadata.namespace}</span>`}
+      <small title=${note}>${object.kind === "Service" ? note : `${object.kind} ${note}`}</small>
+    </div>
+    ${pods && html`<button aria-pressed=${pressed} title="Pods that are ready. Press to mark them." aria-label="${behind} pods of ${object.kind} ${name} are ready; mark them" onClick=${onPress}>${behind}</button>`}
+  </li>`;
+}
+
+function Ways({ ways, shown, pinned, setPointed, setPinned }) {
+  const some = atMost(ways, MOST.ways);
+  const line = (way) => html`<${Way} key=${way.key} way=${way} lit=${way === shown || shown?.services?.includes(way.key)} pressed=${way.key === pinned}
+    onPoint=${setPointed} onPress=${() => setPinned(way.key === pinned ? "" : way.key)} />`;
+  return html`<section class="ways" aria-labelledby="ways">
+    <h2 id="ways">Ways in</h2>
+    ${some.length ? html`<ul class="card">${some.map(line)}</ul>` : html`<p class="card muted">No Service or Ingress leads here.</p>`}
+    ${ways.length > some.length && html`<p><a href="#/list/services">${ways.length - some.length} more</a></p>`}
+  </section>`;
+}
+
+function NamedPod({ pod: { object, name, health, cell }, lit }) {
+  const stem = workloadOf(object);
+  const short = stem === name ? "" : name.slice(name.lastIndexOf("-"));
+  return html`<li>
+    <a class="pod ${health} ${lit ? "lit" : ""}" href=${hrefTo(object)} title="${object.metadata.namespace}/${name}: ${cell("status")}">
+      <${Mark} health=${health} /><span>${stem}<span class="muted">${short}</span></span>${lit && html`<span class="unseen">marked</span>`}
+    </a>
+  </li>`;
+}
+
+/** Shows many pods as squares. They are a picture for the mouse; the box's link leads to the same pods as a list. */
+function Squares({ pods, lit }) {
+  const told = [...Map.groupBy(pods, (pod) => pod.cell("status"))].map(([status, some]) => `${some.length} ${status}`).join(", ");
+  const podAt = ({ target, currentTarget }) => pods[[...currentTarget.children].indexOf(target)];
+  const name = (event) => podAt(event) && (event.target.title = `${podAt(event).object.metadata.namespace}/${podAt(event).name}: ${podAt(event).cell("status")}`);
+  return html`<div class="squares" role="img" aria-label=${told} onMouseOver=${name} onClick=${(event) => podAt(event) && go(hrefTo(podAt(event).object))}>
+    ${pods.map((pod) => html`<i class=${lit?.has(pod) ? `${pod.health} lit` : pod.health}></i>`)}
+  </div>`;
+}
+
+function Box({ box: { name, node, pods }, lit, named }) {
+  const some = atMost(pods, MOST.podsInBox);
+  const drawn = some.map((pod) => `${pod.key} ${pod.health} ${pod.cell("status")} ${lit?.has(pod)}`).join();
+  const inside = useMemo(
+    () => (named ? html`<ul>${some.map((pod) => html`<${NamedPod} key=${pod.key} pod=${pod} lit=${lit?.has(pod)} />`)}</ul>` : html`<${Squares} pods=${some} lit=${lit} />`),
+    [drawn, named],
+  );
+  const notes = node ? [node.cell("roles"), ...node.cell("status").split(",")].filter((note) => note !== "<none>" && note !== "Ready") : [];
+  return html`<div class="box card ${name ? (node?.health ?? "") : "nowhere"}">
+    <div class="row">
+      ${node && html`<${Mark} health=${node.health} />`}
+      <h3>${node ? html`<a href=${hrefTo(node.object)}>${name}</a>` : name || "On no node"}</h3>
+      ${notes.map((note) => html`<span class="chip">${note}</span>`)}
+      <a class="count" href=${hrefOf(["list", "pods"], name ? { node: name } : { unwell: "yes" })}>${counted(pods.length, "pod")}</a>
+    </div>
+    ${pods.length > 0 && inside}
+  </div>`;
+}
+
+function Nodes({ found, lit, named }) {
+  return html`<section aria-labelledby="nodes">
+    <h2 id="nodes">Nodes and their pods</h2>
+    <div class="boxes ${lit ? "marking" : ""} ${named ? "" : "dense"}">
+      ${found.slice(0, MOST.boxes).map((box) => html`<${Box} key=${box.name} box=${box} lit=${lit} named=${named} />`)}
+    </div>
+    ${!found.length && html`<p class="card muted">There is no node and no pod to show.</p>`}
+    ${found.length > MOST.boxes && html`<p><a href="#/list/nodes">${counted(found.length - MOST.boxes, "more node")}</a></p>`}
+  </section>`;
+}
+
+function Summary({ nodes, pods }) {
+  const words = { well: "ready", waiting: "waiting", failing: "failing", done: "finished" };
+  const groups = Map.groupBy(pods, (pod) => pod.health);
+  return html`<p class="summary">
+    <span>${nodes.length > 0 && `${counted(nodes.length, "node")}, `}${counted(pods.length, "pod")}</span>
+    ${Object.entries(words).map(([health, word]) => groups.has(health) && html`<span><span class="mark ${health}"></span> ${groups.get(health).length.toLocaleString("en")} ${word}</span>`)}
+  </p>`;
+}
+
+function useMap() {
+  const lists = ["pods", "nodes", "services", ...OTHERS].map((id) => useList(id));
+  const [ingresses, gateways, routes] = DOORS.map((id) => useList(id, false).items);
+  const drawn = useMemo(() => {
+    const [pods, nodes, services, ...others] = lists.map(entries);
+    const inner = serviceWays(services, pods).sort((a, b) => (a.key < b.key ? -1 : 1));
+    const known = lists[2].loaded && !lists[2].error; // else every door would seem to lead nowhere
+    const ways = [...(known ? doors({ ingresses, gateways, routes }, inner, namespace.value) : []), ...inner];
+    return { pods, nodes, ways, boxes: boxes(nodes, pods), troubles: troubles({ nodes, pods, ways, others: others.flat() }) };
+  }, [...lists.map((list) => list.items), ingresses, gateways, routes]);
+  return { ...drawn, list: lists[0] };
+}
+
+export function MapPage() {
+  const map = useMap();
+  const [pointed, setPointed] = useState("");
+  const [pinned, setPinned] = useState("");
+  const shown = map.ways.find((way) => way.key === (pointed || pinned));
+  const { loaded, error, resource } = map.list;
+  const heading = html`<div class="row heading"><h1>Map</h1>${loaded && !error && html`<${Summary} nodes=${map.nodes} pods=${map.pods} />`}</div>`;
+  if (!loaded || error) return html`<div class="stack">${heading}${error ? html`<${Refused} resource=${resource} error=${error} />` : html`<p class="empty">Loading…</p>`}</div>`;
+  const first = `kubectl create deployment web --image=nginx --replicas=2${namespace.value && ` -n ${namespace.value}`}`;
+  return html`<div class="stack map">
+    ${heading} ${map.troubles.length > 0 && html`<${Troubles} found=${map.troubles} />`}
+    ${map.pods.every((pod) => pod.object.metadata.namespace === "kube-system" && !namespace.value) &&
+    html`<div class="notice row">Nothing of yours runs here yet. This starts two pods: <${Command} text=${first} /></div>`}
+    <div class="plan">
+      <${Ways} ways=${map.ways} ...${{ shown, pinned, setPointed, setPinned }} />
+      <${Nodes} found=${map.boxes} lit=${shown?.pods && new Set(shown.pods)} named=${map.pods.length <= NAMED_PODS} />
+    </div>
+  </div>`;
+}
