@@ -87,6 +87,8 @@ class ApiServerConfig:
     """The command line's options, as /flagz shows them."""
     token_key_pem: bytes = b""
     """PEM of the private key that signs service account tokens; empty: a new one for this server's life."""
+    has_settings: bool = False
+    """Whether its cluster follows the ConfigMaps kube-proxy and kubeadm-config, so that edits of them are judged."""
     isolated: bool = False
     """The server has a copy of another cluster's objects: it calls nobody, and shares no token with that cluster
     (isolation.py). Whoever sets this gives it a certificate authority of its own."""

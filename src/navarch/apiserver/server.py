@@ -15,6 +15,7 @@ from navarch.api.scheme import kinds
 from navarch.api.well_known import LAST_USED
 from navarch.apiserver.admission.certificates import CONFIG_MAPS, DenyListProtection
 from navarch.apiserver.admission.chain import Chain
+from navarch.apiserver.admission.cluster_settings import ClusterSettings
 from navarch.apiserver.admission.metrics import AdmissionMetrics
 from navarch.apiserver.admission.plugins import PluginContext, standard_plugins
 from navarch.apiserver.aggregation.aggregator import Aggregator
@@ -140,7 +141,8 @@ class ApiServer:
             client=lambda: self.system,
             of_cloud=config.cloud.admission_plugins(core.lookup) if config.cloud else (),
         )
-        core.admission.install([DenyListProtection(core.decide), *standard_plugins(admission)])
+        of_settings = [ClusterSettings(core.decide, SYSTEM.name)] if config.has_settings else []
+        core.admission.install([DenyListProtection(core.decide), *of_settings, *standard_plugins(admission)])
         operations = Operations(core.caches, core.admission, core.field_manager)
 
         self.tokens = ServiceAccountTokens(world, core.lookup, config.issuer, config.token_key_pem)

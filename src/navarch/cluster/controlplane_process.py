@@ -20,6 +20,7 @@ from navarch.apiserver.outbound.reverse_proxy import KubeletAccess
 from navarch.apiserver.server import ApiServer
 from navarch.cluster import hardening, kubeconfig, listen_address, pki, planes, rotation, state, twin
 from navarch.cluster.addons import classes, objects
+from navarch.cluster.addons.kubeadm_config import KubeadmConfig
 from navarch.cluster.apiserver_files import AccessFiles, with_front_proxy
 from navarch.cluster.component_server import Serving
 from navarch.cluster.config import NODE_PORT_RANGE, ClusterConfig
@@ -53,6 +54,7 @@ def server_config(config: ClusterConfig, paths: pki.Paths, number: int = 1) -> A
         },
         features=features.parse(config.feature_gates, config.runtime_config, config.kubernetes_version),
         service_cidrs=config.spec.service_cidrs,
+        has_settings=True,
         isolated=config.is_isolated,
         node_port_range=NODE_PORT_RANGE,
         advertise_address=config.api_address,
@@ -126,7 +128,10 @@ class ControlPlaneProcess:
     async def _serve(self, api: ApiProcess, plane: ControlPlane) -> None:
         config, number = self._config, self._number
         async with asyncio.TaskGroup() as tasks:
-            tasks.create_task(self._keep_fresh(api, plane))
+            settings = KubeadmConfig(config.layout, api.server.system, self._world, self._hangup.set)
+            tasks.create_task(self._keep_fresh(api, plane, settings))
+            if number == 1 and not self._server_config.isolated:
+                tasks.create_task(settings.run())
             if config.is_balanced:
                 tasks.create_task(twin.run(api, config, number))
             if self._server_config.isolated:  # controllers would evict the pods of nodes that cannot come
@@ -159,7 +164,7 @@ class ControlPlaneProcess:
                 tasks.create_task(classes.give_alb_classes(api.server.system, self._world))
                 tasks.create_task(self._run_aws(api, plane))
 
-    async def _keep_fresh(self, api: ApiProcess, plane: ControlPlane) -> None:
+    async def _keep_fresh(self, api: ApiProcess, plane: ControlPlane, settings: KubeadmConfig) -> None:
         node = self._config.nodes[0]
         with contextlib.suppress(OSError, ValueError):  # the start may have renewed it; the next round says what fails
             await asyncio.to_thread(kubeconfig.renew_copies, self._config, pki.admin_kubeconfig(self._config))
@@ -168,6 +173,7 @@ class ControlPlaneProcess:
             with contextlib.suppress(TimeoutError):
                 await done_before(self._hangup, asyncio.wait_for(renumbered, REFRESH_SECONDS))
             self._hangup.clear()
+            settings.wake()
             try:
                 await self._refresh(api, plane)
             except (OSError, ValueError) as error:

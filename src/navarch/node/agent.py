@@ -139,6 +139,7 @@ def proxy_config(node: NodeConfig, node_ips: tuple[str, ...]) -> ProxyConfig:
         health_port=layout.proxy_health_port,
         metrics_port=layout.proxy_metrics_port,
         metrics_address="127.0.0.1" if spec.hardened else "",  # monitoring runs in pods
+        follows_config_map=True,
     )
 
 

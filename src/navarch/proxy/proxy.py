@@ -11,6 +11,7 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from typing import NamedTuple, TypeVar
 
+from navarch.api.settings import kube_proxy
 from navarch.api.well_known import TRIGGER_TIME, ZONE
 from navarch.client import resources
 from navarch.client.backends import Backends, gateway_of, service_of
@@ -37,6 +38,8 @@ MAX_TRIGGERS = 10_000
 RETRY_SECONDS = 1.0
 CHECK_SECONDS = 10.0
 """How often ports that somebody else has are tried again, and the table of flows is looked at."""
+SETTINGS_SECONDS = 5.0
+"""How long a start waits for the ConfigMap, which an older control plane lets no node read."""
 FORGET_SECONDS = 0.2
 """The least time between two searches for stale flows, for each of which the kernel goes through all flows."""
 
@@ -60,6 +63,8 @@ class ProxyConfig:
     metrics_port: int = 0
     metrics_address: str = "127.0.0.1"
     """Empty: all of the node's."""
+    follows_config_map: bool = False
+    """Whether the ConfigMap kube-proxy is this proxy's, and not some other program's."""
 
 
 class Observed(NamedTuple):
@@ -68,6 +73,13 @@ class Observed(NamedTuple):
     owner: Owner
     obj: Obj | None
     slices: Sequence[Obj]
+
+
+def _with(settings: Settings, asked: kube_proxy.ProxySettings) -> Settings:
+    """Returns a table's settings with what the ConfigMap asks of its family."""
+    given = (settings.node_ip if each == kube_proxy.PRIMARY else each for each in asked.node_port_addresses)
+    ranges = tuple(each for each in given if each and family_of(each) == settings.family)
+    return settings._replace(masquerade_all=asked.masquerade_all, node_port_ranges=ranges)
 
 
 class Proxy:
@@ -99,12 +111,16 @@ class Proxy:
         addresses = [family.unspecified for family in self._families]
         self._servers = HealthServers(self.health, lambda: self._nodes.get("", config.node_name), addresses)
         self._tasks: list[asyncio.Task[None]] = []
+        self._settings = kube_proxy.ProxySettings()
+        self._config_maps = InformerFactory(client, world)
 
     async def start(self) -> None:
         config = self._config
         self._informers.start()
         watched = [*self._owners.values(), self._backends.slices, self._nodes, self._service_cidrs]
         await asyncio.gather(*(asyncio.shield(informer.synced) for informer in watched))
+        if config.follows_config_map:
+            await self._follow_config_map()
         for cidr in config.pod_cidrs:
             self._add_table(cidr)
         self._nodes.add_handler(self._node_changed)
@@ -115,8 +131,10 @@ class Proxy:
         if config.host_ports:
             self._owners["Pod"].add_handler(self._pod_changed)
         await self._sync()
-        sysctls.tune_conntrack()  # the rules have made the kernel follow connections
-        await self._servers.start(config.health_port, config.metrics_port, config.metrics_address)
+        sysctls.tune_conntrack(self._settings.conntrack)  # the rules have made the kernel follow connections
+        asked = self._settings.metrics_address
+        metrics_address = config.metrics_address if asked is None else asked
+        await self._servers.start(config.health_port, config.metrics_port, metrics_address)
         for canary in self._canaries:
             canary.start()
         self._tasks = [asyncio.create_task(run()) for run in (self._follow, self._forget_flows, self._check)]
@@ -124,6 +142,7 @@ class Proxy:
 
     async def stop(self) -> None:
         """Stops following changes. The rules stay, so that Services go on while the node's process restarts."""
+        await self._config_maps.stop()
         for canary in self._canaries:
             canary.stop()
         for task in self._tasks:
@@ -157,7 +176,26 @@ class Proxy:
         self._canaries.append(canary)
         self._tables.append(table)
 
+    async def _follow_config_map(self) -> None:
+        namespace, name = kube_proxy.KEY
+        informer = self._config_maps.informer(resources.CONFIG_MAPS, "", f"metadata.name={name}", namespace)
+        informer.add_handler(self._settings_changed)
+        self._config_maps.start()
+        await asyncio.wait([informer.synced], timeout=SETTINGS_SECONDS)
+
     # -- what has changed
+
+    def _settings_changed(self, old: Obj | None, new: Obj | None) -> None:
+        before = self._settings
+        try:
+            self._settings = kube_proxy.read(new)
+        except ValueError as error:
+            regarding = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": (new or {})["metadata"]}
+            self._recorder.emit(regarding, "Warning", "InvalidConfiguration", f"{kube_proxy.FIELD} is ignored: {error}")
+        if self._settings != before:
+            log.info("the ConfigMap kube-proxy now says %s", self._settings)
+            sysctls.tune_conntrack(self._settings.conntrack)
+            self._wake()
 
     def _wake(self) -> None:
         self.health.queued()
@@ -208,6 +246,8 @@ class Proxy:
         observed, self._dirty = [self._observe(owner) for owner in self._dirty], set()
         await self._in_thread(self._claim_all, observed, self._node)
         for table in self._tables:
+            if (settings := _with(table.settings, self._settings)) != table.settings:
+                await self._in_thread(table.change_settings, settings)
             if stale := await self._in_thread(table.sync, self._ranges(table.settings.family)):
                 self._stale.setdefault(table, set()).update(stale)
                 self._has_stale.set()

@@ -43,7 +43,7 @@ SETS = {
 
 
 class Settings(NamedTuple):
-    """The settings of one family's table, which do not change while the node runs."""
+    """The settings of one family's table. Where they change, all of it is written anew."""
 
     name: str
     family: Family
@@ -53,6 +53,10 @@ class Settings(NamedTuple):
     """Whether replies between pods of one bridge pass the rules (br_netfilter); without it they are masqueraded."""
     node_ip: str = ""
     """Pods of all nodes can answer to it, so the node keeps it as a client of theirs."""
+    masquerade_all: bool = False
+    """Whether pods, too, reach Services with their node's address."""
+    node_port_ranges: tuple[str, ...] = ()
+    """The node has node ports only at its addresses in these ranges; without any, at all."""
 
     @property
     def table(self) -> str:
@@ -77,7 +81,7 @@ def base_chains(settings: Settings) -> list[Chain]:
     )
     sources = [
         f"meta mark & {MASQUERADE:#x} != 0",
-        f"meta mark & {MASQUERADE_UNLESS_POD:#x} != 0 {ip} saddr != {pods}",
+        f"meta mark & {MASQUERADE_UNLESS_POD:#x} != 0" + ("" if settings.masquerade_all else f" {ip} saddr != {pods}"),
         f"{ip} saddr . {ip} daddr @hairpins",
         f"{ip} saddr {loopback} oifname {bridge}",
     ]
@@ -133,6 +137,9 @@ def port_chains(settings: Settings, port: Port) -> list[Chain]:
     if port.serving and port.external is not None:
         rules = (f'iifname "{settings.bridge}" {usual}', f"fib saddr type local {usual}", pick(port.external, 0))
     chain = _named("pick", rules)
+    if port.kind is Kind.NODE_PORT and settings.node_port_ranges:
+        here = (f"{ip} daddr {cidr} goto {chain.name}" for cidr in settings.node_port_ranges)
+        return [_named("addresses", (*here, "meta mark set 0 accept")), chain, *further]
     if not port.source_ranges:
         return [chain, *further]
     allowed = (f"{ip} saddr {cidr} goto {chain.name}" for cidr in port.source_ranges)

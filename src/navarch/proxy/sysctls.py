@@ -6,22 +6,24 @@ import os
 import subprocess
 from contextlib import suppress
 
+from navarch.api.settings.kube_proxy import Conntrack
 from navarch.kernel import sysctl
 from navarch.proxy.services import Family
 
 CONNTRACK = "net/netfilter/nf_conntrack"
-FLOWS_PER_CORE, MIN_FLOWS, MAX_FLOWS = 32768, 131072, 1048576
+MAX_FLOWS = 1048576
 NEARLY_FULL = 0.9
 
 
-def tune_conntrack() -> None:
+def tune_conntrack(wanted: Conntrack = Conntrack()) -> None:
     """Sets how long quiet TCP connections are remembered, and makes room for enough flows. A larger table stays.
 
     In a container the settings may be read-only, and are then as the machine has them."""
-    for state, seconds in (("established", 86400), ("close_wait", 3600)):
+    for state, seconds in (("established", wanted.established), ("close_wait", wanted.close_wait)):
         with suppress(OSError):
-            sysctl.write(f"{CONNTRACK}_tcp_timeout_{state}", str(seconds))
-    flows = min(max(FLOWS_PER_CORE * (os.cpu_count() or 1), MIN_FLOWS), MAX_FLOWS)
+            if seconds:
+                sysctl.write(f"{CONNTRACK}_tcp_timeout_{state}", str(seconds))
+    flows = wanted.per_core and min(max(wanted.per_core * (os.cpu_count() or 1), wanted.least), MAX_FLOWS)
     with suppress(OSError):
         if 0 < int(sysctl.read(f"{CONNTRACK}_max")) < flows:
             sysctl.write(f"{CONNTRACK}_max", str(flows))

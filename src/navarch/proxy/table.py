@@ -60,6 +60,11 @@ class Table:
         stale, self._stale = self._stale, set()
         return stale
 
+    def change_settings(self, settings: Settings) -> None:
+        """Has the next `sync` write everything with these settings."""
+        self.settings = settings
+        self.close()
+
     def close(self) -> None:
         """Leaves the kernel as it is. A later `sync` writes everything."""
         if self._channel:

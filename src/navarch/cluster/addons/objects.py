@@ -7,6 +7,7 @@ import logging
 from collections.abc import Iterator
 from contextlib import suppress
 
+from navarch.api.settings import kube_proxy
 from navarch.api.well_known import CSI_ACCOUNT, JOINING_NODES, LOCAL_PROVISIONER
 from navarch.client.interface import Client, Resource
 from navarch.client.resources import (
@@ -140,7 +141,7 @@ def kept(spec: ClusterSpec) -> Iterator[tuple[Resource, Obj]]:
     if spec.aws:
         yield from _rights_of_volumes()
     metadata = {"name": NODE_CONFIG, "namespace": CONFIG_MAP.namespace}
-    names = [CONFIG_MAP.name, corefile.NAME, planes.CONFIG_MAP.name, DENY_LIST.name, ROOT_CA.name]
+    names = [CONFIG_MAP.name, corefile.NAME, planes.CONFIG_MAP.name, DENY_LIST.name, ROOT_CA.name, kube_proxy.KEY.name]
     rule = _rule("", "configmaps") | {"resourceNames": names}
     readers = [_reference("Group", NODES), _reference("Group", JOINING_NODES)]
     yield ROLES, {"metadata": metadata, "rules": [rule]}
@@ -173,7 +174,9 @@ async def publish(api: Client, spec: ClusterSpec) -> None:
         await asyncio.gather(*(_ensure(api, *each) for each in given_once(spec)))
     if spec.aws and await _find(api, CLUSTER_ROLES, {"name": volumes.ROLE}) is None:
         await asyncio.gather(*(_ensure(api, *each) for each in volumes.GIVEN_ONCE))
-    await asyncio.gather(*(_ensure(api, *each) for each in kept(spec)))
+    missing = await _find(api, CONFIG_MAPS, kube_proxy.KEY._asdict()) is None
+    of_proxy = [(CONFIG_MAPS, kube_proxy.config_map(spec.pod_cidrs))] if missing else []
+    await asyncio.gather(*(_ensure(api, *each) for each in (*kept(spec), *of_proxy)))
 
 
 async def _ensure(api: Client, resource: Resource, wanted: Obj) -> None:
