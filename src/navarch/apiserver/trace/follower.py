@@ -62,6 +62,8 @@ class Follower:
         self._followed: set[str] = set()
         self._shown: set[str] = set()
         """The uids of followed objects, and of those among them that the user may read."""
+        self._at_images: set[str] = set()
+        """The pods whose kubelet has told of an image, which it does only once their sandbox is made."""
         self.unfinished: dict[str, str] = {}
         """By uid, what is still to come of the objects that were shown."""
 
@@ -124,7 +126,11 @@ class Follower:
             return
         if self._may("list", change.target._replace(name="")):
             about = f"{regarding.get('kind', '').lower()}/{regarding.get('name', '')}"
-            yield Said(sentences.component_of(change.user), about, sentences.event(event), change.target.namespace)
+            component, text = sentences.component_of(change.user), sentences.event(event)
+            if event.get("reason") in ("Pulling", "Pulled") and regarding["uid"] not in self._at_images:
+                self._at_images.add(regarding["uid"])
+                text = f"The Pod's sandbox is made. {text}"
+            yield Said(component, about, text, change.target.namespace)
 
 
 def _relatives(change: Change) -> Iterator[str]:

@@ -11,7 +11,7 @@ from navarch.machinery.types import Obj
 API_SERVER = "api-server"
 SCHEDULER = "scheduler"
 CONTROLLERS = "system:serviceaccount:kube-system:"
-TOLD_BY_CHANGES = frozenset(("Scheduled", "SuccessfulCreate", "SuccessfulDelete", "ScalingReplicaSet"))
+TOLD_BY_CHANGES = frozenset(("Scheduled", "Started", "SuccessfulCreate", "SuccessfulDelete", "ScalingReplicaSet"))
 """Reasons of Events that repeat a change, which is a step already."""
 COUNTS = {
     "Deployment": ("availableReplicas", "spec", "replicas"),
@@ -146,7 +146,8 @@ def _ready_addresses(piece: Obj | None) -> set[str]:
 def event(obj: Obj) -> str:
     """Tells what an Event says, and of which container."""
     container = get(obj, "involvedObject", "fieldPath", default="").partition("{")[2].rstrip("}")
-    text = f"{obj.get('message', '').strip().rstrip('.')}{f' ({container})' if container else ''}."
+    message = obj.get("message", "").strip().rstrip(".")
+    text = f"For container {container}: {message}." if container else f"{message}."
     return f"Warning {obj.get('reason', '')}: {text}" if obj.get("type") == "Warning" else text
 
 
