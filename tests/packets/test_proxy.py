@@ -15,10 +15,11 @@ from tests.support.harness import wait_for
 from tests.support.hosts import Host
 from tests.support.services import TARGET_PORT, endpoint, endpoint_slice, service
 
+from navarch.api.settings import kube_proxy
 from navarch.apiserver.config import ApiServerConfig
 from navarch.client.informer import InformerFactory
 from navarch.client.interface import Client
-from navarch.client.resources import ENDPOINT_SLICES, EVENTS, SERVICE_CIDRS, SERVICES
+from navarch.client.resources import CONFIG_MAPS, ENDPOINT_SLICES, EVENTS, SERVICE_CIDRS, SERVICES
 from navarch.kernel import canary, nft, sysctl
 from navarch.machinery.clock import RealWorld
 from navarch.machinery.types import Obj
@@ -76,7 +77,9 @@ class Running:
 async def running(table: str = "navarch") -> AsyncGenerator[Running]:
     async with api_server(config=ApiServerConfig(service_cidrs=("10.96.0.0/16", "fd00:96::/112"))) as server:
         pods, informers = ("10.244.0.0/16", "fd00:244::/32"), InformerFactory(server.system, RealWorld())
-        config = ProxyConfig(node_name="a", node_ips=NODE_IPS, pod_cidrs=pods, table=table, bridge="br0")
+        config = ProxyConfig(
+            node_name="a", node_ips=NODE_IPS, pod_cidrs=pods, table=table, bridge="br0", follows_config_map=True
+        )
         started = Proxy(config, server.system, informers, RealWorld())
         try:
             await started.start()
@@ -182,3 +185,26 @@ async def test_a_nearly_full_table_of_flows_is_told(
             host.ask(PODS["b"][0], TARGET_PORT, timeout=30)
         told = await cluster.event("ConntrackFull")
         assert told["involvedObject"]["name"] == "a" and "nf_conntrack_max=20" in told["message"]
+
+
+async def test_the_config_map_is_followed_at_once(host: Host) -> None:
+    pod_address = "10.244.0.9"
+    host.ip(f"address add {pod_address} dev lo")
+    async with running() as cluster:
+        await cluster.expose(service(CLUSTER_IPS[0], node_port=30080, type="NodePort"), "b")
+        await until_answers(host, "b", pod_address, 30080)
+
+        config_map = kube_proxy.config_map(["10.244.0.0/16"])
+        text = config_map["data"][kube_proxy.FIELD].replace("0.0.0.0/0", "primary").replace("All: false", "All: true")
+        await cluster.client.create(CONFIG_MAPS, config_map | {"data": {kube_proxy.FIELD: text}}, "kube-system")
+        await until_answers(host, "refused", pod_address, 30080)
+        await until_answers(host, "b", NODE_IPS[0], 30080)
+        assert "saddr != 10.244.0.0/16" not in host.run("nft", "list", "chain", "ip", "navarch", "masquerading").stdout
+
+        await cluster.client.patch(CONFIG_MAPS, "kube-proxy", {"data": {kube_proxy.FIELD: "{"}}, "kube-system")
+        assert kube_proxy.FIELD in (await cluster.event("InvalidConfiguration"))["message"]
+        await until_answers(host, "refused", pod_address, 30080)
+
+        await cluster.client.delete(CONFIG_MAPS, "kube-proxy", "kube-system")
+        await until_answers(host, "b", pod_address, 30080)
+        assert "saddr != 10.244.0.0/16" in host.run("nft", "list", "chain", "ip", "navarch", "masquerading").stdout

@@ -130,7 +130,7 @@ class ControlPlaneProcess:
         async with asyncio.TaskGroup() as tasks:
             settings = KubeadmConfig(config.layout, api.server.system, self._world, self._hangup.set)
             tasks.create_task(self._keep_fresh(api, plane, settings))
-            if number == 1 and not self._server_config.isolated:
+            if number == 1 and not self._server_config.isolated and not config.launch(1):  # EKS has no kubeadm
                 tasks.create_task(settings.run())
             if config.is_balanced:
                 tasks.create_task(twin.run(api, config, number))
