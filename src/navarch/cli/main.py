@@ -20,6 +20,7 @@ SECTIONS = {
         "down": "Take a cluster off this machine.",
         "status": "Say how a cluster and its parts are.",
         "dashboard": "Show a cluster in a browser.",
+        "logs": "Show the logs of a cluster's parts, joined by time.",
         "kubectl": "Run kubectl against a cluster.",
         "kubeconfig": "Print an admin kubeconfig.",
         "certificate": "List, renew and revoke certificates.",

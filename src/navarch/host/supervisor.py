@@ -20,6 +20,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from navarch.host.files import write_atomically
+from navarch.host.part_logs import stamp
 
 FIRST_BACKOFF, MAX_BACKOFF = 0.2, 10.0
 STABLE_SECONDS = 10.0
@@ -110,9 +111,11 @@ class Child:
         process = Process.read(self.pid_file) or self._start()
         self.pidfd = os.pidfd_open(process.pid)
         self.started = time.monotonic()
+        _say("I", f"{self.name} runs as process {process.pid}")
 
     def died(self) -> None:
         """Schedules the next start."""
+        _say("W", f"{self.name} has ended after {time.monotonic() - self.started:.0f} s")
         os.close(self.pidfd)
         self.pidfd = -1
         if time.monotonic() - self.started > STABLE_SECONDS:
@@ -122,8 +125,7 @@ class Child:
 
     def failed(self, error: OSError) -> None:
         """Schedules another attempt at what could not be started."""
-        with contextlib.suppress(OSError):
-            print(f"{self.name} cannot be started: {error}", flush=True)
+        _say("E", f"{self.name} cannot be started: {error}")
         self._wait_longer()
 
     def _wait_longer(self) -> None:
@@ -159,6 +161,12 @@ class Child:
             popen.wait()
             raise
         return process
+
+
+def _say(level: str, text: str) -> None:
+    """Writes a line of the supervisor's own log. A full disk must not end it."""
+    with contextlib.suppress(OSError):
+        print(stamp(time.time()), level, "supervisor", text, flush=True)
 
 
 def rotate(log: Path) -> None:
@@ -200,8 +208,7 @@ def _follow(children: Sequence[Child], wanted: Callable[[], Sequence[Child]]) ->
     try:
         now = [known.pop(child.name, child) for child in wanted()]
     except Exception as error:  # a damaged file must not end what runs
-        with contextlib.suppress(OSError):
-            print(f"the processes stay as they are: {error}", flush=True)
+        _say("E", f"the processes stay as they are: {error}")
         return children
     for child in known.values():
         child.stop(10.0)

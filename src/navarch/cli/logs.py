@@ -1,0 +1,59 @@
+"""navarch logs"""
+
+from __future__ import annotations
+
+import time
+from collections import deque
+from collections.abc import Iterable
+from pathlib import Path
+
+import click
+
+from navarch.cli.common import cluster_options, nodes_here, printable
+from navarch.cli.parameters import Duration
+from navarch.cluster.joined_logs import PARTS, JoinedLogs, Line
+from navarch.host.part_logs import stamp
+
+FOLLOW_SECONDS = 0.2
+
+
+@click.command("logs", epilog=f"\b\nA PART is one of:\n{', '.join(PARTS[:7])},\n{', '.join(PARTS[7:])}")
+@cluster_options
+@click.option("-f", "--follow", is_flag=True, help="Go on showing new lines, until Ctrl-C.")
+@click.option("--since", type=Duration(), help="Only lines that are younger, such as 10m.")
+@click.option("--tail", type=click.IntRange(0), help="Only so many of the newest lines.")
+@click.option("--node", help="Only the processes of this node.")
+@click.argument("parts", nargs=-1, type=click.Choice(PARTS), metavar="[PART ...]")
+def command(
+    name: str,
+    state_root: Path,
+    run_root: Path,
+    follow: bool,
+    since: float | None,
+    tail: int | None,
+    node: str | None,
+    parts: tuple[str, ...],
+) -> None:
+    """Show the logs of a cluster's parts on this machine, joined by time.
+
+    It works while the API server is down. Times are in UTC.
+
+    \b
+    navarch logs --since 5m
+    navarch logs kube-scheduler kubelet -f
+    navarch logs control-plane --tail 50
+    """
+    nodes = nodes_here(name, state_root, run_root)
+    chosen = [each for each in nodes if node in (None, each.name)]
+    if not chosen:
+        raise click.ClickException(f"this machine has no node {node}; it has: {', '.join(n.name for n in nodes)}")
+    logs = JoinedLogs(chosen, parts, "" if since is None else stamp(max(0.0, time.time() - since)))
+    _show(logs.lines() if tail is None else deque(logs.lines(), tail))
+    while follow:
+        time.sleep(FOLLOW_SECONDS)
+        _show(logs.lines())
+
+
+def _show(lines: Iterable[Line]) -> None:
+    for line in lines:
+        click.echo(printable(f"{line.time:24} {line.source:24} {line.text}"))

@@ -1,0 +1,71 @@
+"""`navarch logs` joins the files of all processes, with no cluster running."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+from click.testing import CliRunner
+
+from navarch.cli.main import cli
+from navarch.cluster import state
+from navarch.cluster.config import ClusterConfig
+from navarch.cluster.joined_logs import JoinedLogs
+from navarch.host import supervisor
+from navarch.node.layout import MachineLayout
+
+AT = "2020-01-01T10:00:0"
+FILES = {
+    (0, "control-plane.log.1"): f"{AT}1.000Z I kube-apiserver a: first\n",
+    (0, "control-plane.log"): f"{AT}4.000Z E kube-scheduler b: fourth\n    goes on\nlast words \x1b[2J\n",
+    (0, "containerd.log"): 'time="2020-01-01T11:00:02.123456789+01:00" level=info msg=second\n',
+    (0, "etcd-2.log"): f'{{"level":"warn","ts":"{AT}5.000Z","msg":"fifth"}}\n',
+    (0, "audit.log"): "{}\n",
+    (1, "node.log"): f"{AT}3.000Z W kube-proxy c: third\n",
+}
+
+
+@pytest.fixture
+def config(tmp_path: Path) -> ClusterConfig:
+    layout = MachineLayout(name="one", state_root=tmp_path / "state", run_root=tmp_path / "run")
+    made = ClusterConfig(layout=layout, local_nodes=(2,))
+    state.save(made)
+    for (node, name), text in FILES.items():
+        (folder := made.nodes[node].layout.logs).mkdir(parents=True, exist_ok=True)
+        (folder / name).write_text(text)
+    return made
+
+
+def shown(config: ClusterConfig, *words: str) -> list[list[str]]:
+    roots = "--state-root", str(config.layout.state_root), "--run-root", str(config.layout.run_root)
+    result = CliRunner().invoke(cli, ["logs", "--name", "one", *roots, *words])
+    assert result.exit_code == 0, result.output
+    return [line.split(maxsplit=2)[1:] for line in result.output.splitlines()]
+
+
+def test_lines_come_by_time_and_name_their_part(config: ClusterConfig) -> None:
+    lines = shown(config)
+    parts = "kube-apiserver containerd kube-proxy@node-2 kube-scheduler kube-scheduler kube-apiserver etcd-2"
+    assert [source for source, _ in lines] == parts.split()
+    assert lines[5][1] == "last words ^[[2J"
+
+
+def test_lines_are_selected(config: ClusterConfig) -> None:
+    assert [text for _, text in shown(config, "kube-scheduler")] == ["E b: fourth", "goes on"]
+    assert shown(config, "node") == shown(config, "--node", "node-2") == [["kube-proxy@node-2", "W c: third"]]
+    assert shown(config, "--tail", "2") == shown(config)[-2:]
+    assert shown(config, "--since", "1h") == []
+
+
+def test_no_line_is_lost_or_repeated_when_a_log_is_moved_aside(
+    config: ClusterConfig, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(supervisor, "LOG_BYTES", 0)
+    logs, file = JoinedLogs(config.nodes), config.nodes[1].layout.logs / "node.log"
+    list(logs.lines())
+    with open(file, "a", buffering=1) as log:
+        log.write(f"{AT}6.000Z I kubelet d: before\n")
+        supervisor.rotate(file)
+        log.write(f"{AT}7.000Z I kubelet d: after\n")
+    assert [line.text for line in logs.lines()] == ["I d: before", "I d: after"]
+    assert not list(logs.lines())
