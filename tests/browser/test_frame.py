@@ -1,13 +1,22 @@
-"""The frame around every view."""
+"""The frame around every view, and lists: on an API server without nodes."""
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Iterator
 
 import pytest
-from playwright.sync_api import Page, expect
+from playwright.sync_api import Browser, Page, expect
+from tests.support.browser import HOSTILE, barriers, gateway_of, go, viewing
+from tests.support.custom import GROUP, definition, version, widget
+from tests.support.objects import pod
+from tests.support.shop import namespace
 
+from navarch.machinery.types import Obj
 from navarch.testing import Cluster
+
+Visit = Callable[..., Page]
+RBAC = "rbac.authorization.k8s.io/v1"
 
 
 @pytest.fixture(scope="module")
@@ -16,9 +25,133 @@ def cluster() -> Iterator[Cluster]:
         yield running
 
 
-def test_the_page_says_who_looks_and_keeps_the_secret_out_of_the_address(
-    cluster: Cluster, visit: Callable[..., Page]
+def config_map(name: str, **labels: str) -> Obj:
+    return {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": name, "labels": labels}}
+
+
+def test_a_long_list_is_live_sorted_filtered_and_has_few_rows_in_the_page(cluster: Cluster, visit: Visit) -> None:
+    client = cluster.client
+    client.create(namespace("many"))
+    for number in range(300):
+        client.create(config_map(f"map-{number}", ten=str(number // 10)), "many")
+    page = visit(cluster, "/list/configmaps")
+    page.get_by_label("Namespace", exact=True).select_option("many")
+    names = page.get_by_role("rowheader")
+    expect(page.get_by_role("table")).to_have_attribute("aria-rowcount", "301")
+    page.get_by_role("button", name="Name", exact=True).click()
+    expect(names.nth(2)).to_have_text("map-2")
+    names.first.get_by_role("link").press("ArrowDown")
+    expect(names.nth(1).get_by_role("link")).to_be_focused()
+    page.locator(".rows").evaluate("box => { box.scrollTop = box.scrollHeight }")
+    expect(page.get_by_role("link", name="map-299")).to_be_in_viewport()
+    assert names.count() < 100
+
+    page.get_by_label("Filter").fill("ten=7 map-73")
+    expect(names).to_have_text(["map-73"])
+    client.create(config_map("map-73b", ten="7"), "many")
+    expect(names).to_have_text(["map-73", "map-73b"])
+    page.get_by_role("button", name="Name", exact=True).click()
+    expect(names).to_have_text(["map-73b", "map-73"])
+    client.delete("configmap", "map-73", "many")
+    expect(names).to_have_text(["map-73b"])
+
+
+def test_a_new_kind_shows_with_its_columns_and_hostile_text_stays_text(cluster: Cluster, visit: Visit) -> None:
+    client, page = cluster.client, visit(cluster, "/kinds")
+    expect(page.get_by_role("link", name="PodTemplates")).to_be_visible()
+    columns = [{"name": HOSTILE, "type": "string", "jsonPath": ".metadata.annotations.note"}]
+    client.create(definition(version(additionalPrinterColumns=columns)))
+    client.wait(lambda: client.raw("GET", f"/apis/{GROUP}/v1/widgets"))
+    made = widget("constructor")
+    made["metadata"] |= {"annotations": {"note": HOSTILE}, "labels": {"constructor": "toString"}}
+    client.create(made)
+    page.get_by_role("navigation").get_by_role("link", name="Widgets").click()
+    expect(page.get_by_role("columnheader", name=HOSTILE)).to_be_visible()
+    expect(page.get_by_role("cell", name=HOSTILE)).to_be_visible()
+
+    client.create({"apiVersion": RBAC, "kind": "Role", "metadata": {"name": "<img src=x onerror=alert(1)>?#"}})
+    go(page, "/list/roles.rbac.authorization.k8s.io?filter=onerror")
+    page.get_by_role("link", name="<img src=x onerror=alert(1)>?#").click()
+    expect(page).to_have_title("<img src=x onerror=alert(1)>?# · Navarch")
+    assert not page.locator("main img").count()
+
+
+def test_the_search_is_used_by_keys_alone(cluster: Cluster, visit: Visit) -> None:
+    cluster.client.create(config_map("needle"))
+    page = visit(cluster, "/list/nodes")
+    expect(page.get_by_text("There are none.")).to_be_visible()
+    page.keyboard.press("/")
+    page.get_by_role("combobox", name="A kind or a name").press_sequentially("svc")
+    expect(page.get_by_role("listbox")).to_contain_text("Services")
+    page.keyboard.press("Enter")
+    expect(page.get_by_role("heading", name="Services")).to_be_visible()
+    expect(page.get_by_role("main")).to_be_focused()
+    page.keyboard.press("Control+k")
+    page.get_by_role("combobox", name="A kind or a name").press_sequentially("needl")
+    expect(page.get_by_role("listbox")).to_contain_text("ConfigMap in default")
+    assert not barriers(page)
+    page.keyboard.press("Enter")
+    expect(page).to_have_url(re.compile("#/object/configmaps/default/needle$"))
+
+
+def test_a_token_with_rights_in_one_namespace_gets_a_map_from_the_api_server_itself(
+    cluster: Cluster, browser: Browser
 ) -> None:
-    page = visit(cluster, kubeconfig=cluster.kubeconfig_for("ann"))
-    expect(page.get_by_role("banner")).to_contain_text("ann")
-    assert "token" not in page.url
+    client = cluster.client
+    subjects = [{"kind": "ServiceAccount", "name": "default", "namespace": "team"}]
+    binding = {"roleRef": {"apiGroup": RBAC[:-3], "kind": "Role", "name": "look"}, "subjects": subjects}
+    rules = [{"apiGroups": [""], "resources": ["pods"], "verbs": ["get", "list", "watch"]}]
+    client.create(namespace("team"))
+    for obj in (
+        {"apiVersion": "v1", "kind": "ServiceAccount", "metadata": {"name": "default"}},
+        {"apiVersion": RBAC, "kind": "Role", "metadata": {"name": "look"}, "rules": rules},
+        {"apiVersion": RBAC, "kind": "RoleBinding", "metadata": {"name": "look"}, **binding},
+    ):
+        client.create(obj, "team")
+    token = client.raw("POST", "/api/v1/namespaces/team/serviceaccounts/default/token", {"spec": {}})["status"]["token"]
+    with viewing(browser, f"{cluster.url}/navarch/dashboard/") as page:
+        page.get_by_label("bearer token").fill("wrong")
+        page.keyboard.press("Enter")
+        expect(page.get_by_role("alert")).to_contain_text("refused")
+        page.get_by_label("bearer token").fill(token)
+        page.keyboard.press("Enter")
+        expect(page.get_by_role("textbox", name="Namespace")).to_have_value("team")
+        expect(page.get_by_text("Nothing of yours runs here yet")).to_be_visible()
+        client.create(pod("mine", nodeName="unseen"), "team")
+        expect(page.locator(".box", has_text="unseen").get_by_role("link", name="mine")).to_be_visible()
+        page.get_by_role("link", name="Secrets").click()
+        expect(page.get_by_role("alert")).to_contain_text('cannot list resource "secrets"')
+        page.get_by_role("button", name="system:serviceaccount:team:default").click()
+        page.get_by_role("button", name="Sign out").click()
+        expect(page.get_by_label("bearer token")).to_be_visible()
+        assert not page.evaluate("sessionStorage.token")
+
+
+def test_a_lost_connection_is_told_and_what_was_missed_is_caught_up(cluster: Cluster, browser: Browser) -> None:
+    with gateway_of(cluster) as gateway, viewing(browser, gateway.url_for_once(), "/list/namespaces") as page:
+        expect(page.get_by_role("link", name="kube-public")).to_be_visible()
+        assert page.url.endswith("#/list/namespaces")
+        port = gateway.port
+        cluster.ask(gateway.close())
+        expect(page.get_by_text("The cluster does not answer")).to_be_visible()
+        expect(page.get_by_role("link", name="kube-public")).to_be_visible()
+        cluster.client.create(namespace("meanwhile"))
+        cluster.ask(gateway.listen(port))
+        expect(page.get_by_role("link", name="meanwhile")).to_be_visible()
+        expect(page.get_by_text("Live", exact=True)).to_be_visible()
+
+
+def test_a_tab_that_nobody_sees_watches_nothing(cluster: Cluster, visit: Visit) -> None:
+    def watches() -> int:
+        text = cluster.client.raw("GET", "/metrics")
+        return sum(map(int, re.findall(r'^apiserver_longrunning_requests\{.*"limitranges".* (\d+)', text, re.M)))
+
+    hide = "hidden => { Object.defineProperty(document, 'hidden', {value: hidden, configurable: true}); document.dispatchEvent(new Event('visibilitychange')) }"
+    before = watches()
+    page = visit(cluster, "/list/limitranges")
+    cluster.client.wait(lambda: watches() == before + 1, 60)
+    page.evaluate(hide, True)
+    cluster.client.wait(lambda: watches() == before, 60)
+    cluster.client.create({"apiVersion": "v1", "kind": "LimitRange", "metadata": {"name": "meanwhile"}})
+    page.evaluate(hide, False)
+    expect(page.get_by_role("link", name="meanwhile")).to_be_visible()

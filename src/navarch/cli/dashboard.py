@@ -63,11 +63,21 @@ async def _serve(kubeconfig: Obj, port: int | None, opens: bool, stop_event: asy
     await gateway.close()
 
 
+def _of_context(name: str) -> Obj:
+    from navarch.cluster import kubeconfig
+
+    files = kubeconfig.merged_files()
+    if all(context.name != name for context in kubeconfig.contexts(files)):
+        raise click.ClickException(f"there is no context {name}; all there are: kubectl config get-contexts")
+    return kubeconfig.only(files, name)
+
+
 @click.command("dashboard")
 @cluster_options
 @click.option("--port", type=click.IntRange(0, 65535), help=f"The port on 127.0.0.1. [default: {PORT}, or a free one]")
+@click.option("--context", default="", help="A context of your kubeconfig, such as that of a cluster in the box's EKS.")
 @click.option("--no-open", is_flag=True, help="Print the address, and open no browser.")
-def command(name: str, state_root: Path, run_root: Path, port: int | None, no_open: bool) -> None:
+def command(name: str, state_root: Path, run_root: Path, port: int | None, context: str, no_open: bool) -> None:
     """Show the cluster in a browser: a map, every object, and why something is not well.
 
     \b
@@ -82,5 +92,5 @@ def command(name: str, state_root: Path, run_root: Path, port: int | None, no_op
 
     if not packages.are_there():
         raise click.ClickException(packages.REMEDY)
-    kubeconfig = access(name, state_root, run_root)
+    kubeconfig = _of_context(context) if context else access(name, state_root, run_root)
     run_until_stopped(lambda stop_event: _serve(kubeconfig, port, not no_open, stop_event))

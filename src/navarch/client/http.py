@@ -107,6 +107,10 @@ class HttpClient:
             identity.load_into(self._tls)
             self.pool.close()
 
+    def bear(self, token: str) -> None:
+        """New requests carry another bearer token."""
+        self._token = token
+
     def trust(self, authority: bytes) -> None:
         """New connections believe this authority (PEM), too."""
         if self._tls:

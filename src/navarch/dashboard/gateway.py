@@ -15,6 +15,7 @@ from contextlib import AsyncExitStack
 
 import orjson
 
+from navarch.client.exec_plugin import ExecPlugin
 from navarch.client.http import HttpClient
 from navarch.dashboard import PATH, with_dashboard
 from navarch.http import websocket
@@ -22,6 +23,7 @@ from navarch.http.client import Pool, relay
 from navarch.http.messages import Handler, Request, Response, Tunnel
 from navarch.http.server import Server, serve
 from navarch.http.streaming import pour
+from navarch.machinery.clock import RealWorld
 from navarch.machinery.errors import StatusError
 from navarch.machinery.types import Obj
 
@@ -53,6 +55,8 @@ class Gateway:
         """Is unwound when the gateway stops."""
         self.secret = secrets.token_urlsafe(24)
         self._ticket = ""
+        program = kubeconfig["users"][0]["user"].get("exec")
+        self._plugin = ExecPlugin(program, RealWorld()) if program else None
         self._server: Server | None = None
 
     async def listen(self, port: int) -> None:
@@ -97,6 +101,7 @@ class Gateway:
                 return Response(200, orjson.dumps({"token": self.secret}), headers=DATA_ONLY)
             if not _shows(request, self.secret):
                 raise StatusError(401, "Unauthorized", "open the address that `navarch dashboard` has printed")
+            await self._renew()
             if not request.path.startswith(LOCAL):
                 return await self.forward(request)
             if not (handler := self.local.get(request.path.removeprefix(LOCAL).partition("/")[0])):
@@ -108,6 +113,13 @@ class Gateway:
         except ConnectionError as error:
             return _failure(StatusError(502, "", f"the API server does not answer ({error}); try: navarch status"))
 
+    async def _renew(self) -> None:
+        try:
+            if self._plugin:
+                self.client.bear(await self._plugin.token())
+        except ValueError as error:
+            raise StatusError(503, "ServiceUnavailable", str(error)) from None
+
     async def forward(self, request: Request) -> Response:
         """Asks the API server the same. Raises ConnectionError."""
         target = f"{request.path}?{request.raw_query}" if request.raw_query else request.path
@@ -115,6 +127,11 @@ class Gateway:
         if websocket.wanted(request):
             return await self._socket(request, target, headers)
         stream = await self.client.pool.stream(request.method, target, headers, request.body)
+        if stream.status == 401:  # the page would take it for a refusal of the secret, and forget that
+            stream.close()
+            if self._plugin:
+                self._plugin.forget()
+            raise StatusError(503, "ServiceUnavailable", "the API server does not accept the kubeconfig's credentials")
         return Response(
             stream.status,
             content_type=stream.headers.get("content-type", "text/plain"),

@@ -37,7 +37,8 @@ function useFreshDiscovery() {
   const { items, loaded, error } = useLive(resourceNamed("customresourcedefinitions.apiextensions.k8s.io"), { table: true });
   const known = useRef(false);
   useEffect(() => {
-    if (known.current && !error) discover().catch(() => {}); // a server that is gone is told of by the lists
+    const changed = known.current || items.some((row) => !resourceNamed(row.metadata.name));
+    if (changed && !error) discover().catch(() => {}); // a server that is gone is told of by the lists
     known.current = loaded;
   }, [items]);
 }
@@ -80,7 +81,7 @@ function Connection() {
 
 /** Opens the search at "/" and at Ctrl-K, unless somebody types. */
 function useSearchKey(open) {
-  useEffect(() => {
+  useLayoutEffect(() => {
     const onKey = (event) => {
       const asked = event.key === "k" ? event.ctrlKey || event.metaKey : event.key === "/";
       if (!asked || event.target.closest("input, textarea, select, dialog")) return;

@@ -42,6 +42,7 @@ export function Search({ onClose }) {
   useLayoutEffect(() => void document.getElementById(`found-${chosen}`)?.scrollIntoView({ block: "nearest" }), [chosen]);
   const open = ({ href }) => {
     dialog.current.close();
+    onClose();
     go(href);
   };
   const onKey = (event) => {

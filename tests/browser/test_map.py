@@ -1,0 +1,67 @@
+"""The map and the list of pods, of a small shop on hollow nodes."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+
+import pytest
+from playwright.sync_api import Page, expect
+from tests.support.browser import barriers
+from tests.support.shop import WELL, open_shop
+
+from navarch.testing import Cluster
+
+Visit = Callable[..., Page]
+
+
+@pytest.fixture(scope="module")
+def cluster() -> Iterator[Cluster]:
+    with Cluster(nodes=3) as running:
+        open_shop(running.client)
+        yield running
+
+
+def test_the_map_has_pods_in_their_nodes_and_marks_those_behind_a_way_in(cluster: Cluster, visit: Visit) -> None:
+    page = visit(cluster)
+    for name in ("hollow-0", "hollow-1", "hollow-2"):
+        count = len(cluster.client.list("pods", fields=f"spec.nodeName={name}"))
+        expect(page.locator(".box", has_text=name).get_by_role("listitem")).to_have_count(count)
+    expect(page.locator(".box", has_text="On no node")).to_contain_text("reports")
+    page.get_by_role("button", name="5/5 pods of Ingress www").press("Enter")
+    expect(page.locator(".pod.lit")).to_contain_text(["storefront"] * WELL["storefront"])
+    expect(page.locator(".way.lit")).to_contain_text(["www", "storefront"])
+    page.locator(".way", has_text="cart").hover()
+    expect(page.locator(".pod.lit")).to_contain_text(["cart"] * WELL["cart"])
+    assert not barriers(page)
+
+    page.locator(".box", has_text="hollow-2").get_by_role("link", name=f"{count} pods").click()
+    expect(page.get_by_role("rowheader")).to_have_count(count)
+
+
+def test_each_trouble_is_told_once_with_its_why_and_goes_when_it_is_mended(cluster: Cluster, visit: Visit) -> None:
+    page = visit(cluster, color_scheme="dark")
+    troubles = page.get_by_role("region", name="Not well").locator(".troubles > li")
+    page.get_by_role("button", name="Show more").click()
+    expect(troubles).to_contain_text(["search", "checkout", "reports", "www"])
+    expect(troubles).to_have_count(4)
+    expect(troubles.nth(1)).to_contain_text("and 1 like it")
+    expect(troubles.nth(2).locator(".cause")).to_contain_text("cpu", ignore_case=True)
+    assert not barriers(page)
+    cluster.client.patch("service", "search", {"spec": {"selector": {"app": "catalog"}}}, "shop")
+    expect(troubles).to_have_count(3)
+
+
+def test_on_a_telephone_a_list_says_why_beside_the_rows_that_are_not_well(cluster: Cluster, visit: Visit) -> None:
+    page = visit(cluster, "/kinds", width=390)
+    asked: list[str] = []
+    page.on("request", lambda request: asked.append(request.url))
+    page.get_by_role("button", name="Menu").click()
+    page.get_by_role("navigation").get_by_role("link", name="Pods", exact=True).click()
+    expect(page.get_by_role("navigation")).to_be_hidden()
+    expect(page.locator(".why-brief")).to_have_count(3)
+    expect(page.get_by_role("rowheader", name="reports")).to_contain_text("cpu", ignore_case=True)
+    assert len({url for url in asked if "/explain" in url}) == 3
+    assert page.evaluate("[document.documentElement, document.querySelector('main')].every(e => e.scrollWidth <= 390)")
+    assert not barriers(page)
+    page.get_by_role("button", name="Not well").click()
+    expect(page.get_by_role("rowheader")).to_have_count(3)
