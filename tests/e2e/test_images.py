@@ -12,6 +12,7 @@ from typing import Any
 
 import pytest
 from tests.support.harness import Cluster, wait_for
+from tests.support.registries import runs
 
 from navarch.node.preload import archive
 from navarch.node.runtime import PAUSE_IMAGE, ctr
@@ -45,13 +46,6 @@ def oci_archive(docker: Path, target: Path, name: str) -> None:
             entry = tarfile.TarInfo(path)
             entry.size = len(data)
             out.addfile(entry, io.BytesIO(data))
-
-
-def runs(cluster: Cluster, namespace: str, name: str, image: str) -> None:
-    """A pod of the image runs to its end."""
-    cluster.kubectl("run", name, "-n", namespace, f"--image={image}", "--restart=Never", "--command", "--", "true")
-    done = "jsonpath={.status.phase}=Succeeded"
-    cluster.kubectl("wait", "-n", namespace, f"pod/{name}", f"--for={done}", "--timeout=60s")
 
 
 @pytest.fixture(scope="module")

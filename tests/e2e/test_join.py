@@ -16,6 +16,7 @@ import pytest
 from tests.support.harness import Network, wait_for
 from tests.support.machines import Machine, Site
 from tests.support.pods import container, pod
+from tests.support.registries import push
 from tests.support.remains import remains
 
 from navarch.cluster import discovery, lifecycle, pki, processes, state
@@ -25,6 +26,7 @@ from navarch.kubelet.certificate_manager import new_request
 from navarch.node import runtime, shims
 from navarch.node.config import STARTED
 from navarch.node.identity import IdentityFiles
+from navarch.node.preload import archive
 
 WHO_ASKS = """mkdir -p /tmp/cgi-bin; printf '#!/bin/sh\\necho; echo $REMOTE_ADDR' >/tmp/cgi-bin/who; chmod +x /tmp/cgi-bin/who
 head -c 100000 /dev/zero >/tmp/large; exec httpd -f -p 80 -h /tmp"""
@@ -101,6 +103,20 @@ def test_a_later_local_node_has_the_loaded_images_before_it_takes_pods(first: Ma
     machine, later = (node.layout for node in first.config.nodes)
     assert later.loaded_images.read_text() == machine.loaded_images.read_text()
     assert later.loaded_images.stat().st_mtime <= (later.run / STARTED).stat().st_mtime
+
+
+def test_all_nodes_pull_from_the_registry_of_the_first_machine(first: Machine, far: Machine) -> None:
+    first.navarch("image", "registry")
+    with first.host.entered():
+        push(archive(first.config.layout, "busybox", "busybox:latest"), "localhost:5000/own:1")
+    wait_for("the other machine knows the registry", (far.place.registries / "localhost:5000/hosts.toml").exists)
+    for node in (first.config.nodes[1].name, "far"):
+        first.apply(
+            pod(f"own-{node}", container("true", image="localhost:5000/own:1"), nodeName=node, restartPolicy="Never")
+        )
+    first.kubectl("wait", "--for=jsonpath={.status.phase}=Succeeded", "pods", "--all", "--timeout=60s")
+    first.kubectl("delete", "pods", "--all")
+    first.navarch("image", "registry", "--off")
 
 
 def test_a_node_has_its_own_identity_and_nothing_else(first: Machine, near: Machine, line: str) -> None:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 import re
-from collections.abc import Callable, Generator
+from collections.abc import Callable, Generator, Sequence
 from contextlib import AbstractContextManager, contextmanager
 from pathlib import Path
 from typing import Any, TypeVar
@@ -231,6 +231,12 @@ def access(name: str, state_root: Path, run_root: Path) -> Obj:
 def printable(text: str) -> str:
     """Returns what a cluster says, for a terminal: a container's last words could clear the screen, or type for its owner."""
     return _CONTROL.sub(lambda found: f"^{chr(ord(found[0]) ^ 0x40)}" if found[0] < "\x80" else "?", text)
+
+
+def aligned(rows: Sequence[Sequence[str]]) -> list[str]:
+    """Returns the lines of a table, for a terminal."""
+    widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
+    return [printable("  ".join(map(str.ljust, row, widths)).rstrip().replace("\n", " ")) for row in rows]
 
 
 def command_for(verb: str, cluster: str) -> str:

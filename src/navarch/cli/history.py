@@ -7,7 +7,7 @@ from typing import Any
 
 import click
 
-from navarch.cli.common import output_option, printable
+from navarch.cli.common import aligned, output_option
 from navarch.cli.past import (
     MOMENTS,
     HistoryApi,
@@ -57,8 +57,7 @@ def command(purge: bool, output: str, **asked: Any) -> None:
 def _show(answer: Obj, system: bool) -> None:
     items = answer["items"][::-1]
     rows = [HEADINGS, *map(_row, items)]
-    widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
-    heading, *lines = (printable("  ".join(map(str.ljust, row, widths)).rstrip().replace("\n", " ")) for row in rows)
+    heading, *lines = aligned(rows)
     nothing = "No changes." if system else "No changes; --system adds those of controllers and nodes."
     click.echo(heading if items else nothing)
     for item, line in zip(items, lines, strict=True):

@@ -24,7 +24,7 @@ SECTIONS = {
         "kubectl": "Run kubectl against a cluster.",
         "kubeconfig": "Print an admin kubeconfig.",
         "certificate": "List, renew and revoke certificates.",
-        "image": "Load images into a cluster.",
+        "image": "Build, load, list and remove images; run a registry.",
         "fork": "Try a change or an upgrade on a copy of a cluster.",
         "upgrade": "Move to a new Navarch or release of Kubernetes, or back.",
         "store": "Check a cluster's store, and look after it.",

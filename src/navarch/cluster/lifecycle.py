@@ -229,6 +229,7 @@ def configure(node: NodeConfig) -> None:
         private_folder(folder)
     runtime.write_configuration(node.layout)
     (node.layout.run / processes.CONFIGURED).touch()
+    processes.follow_proxy(node.layout)
     with contextlib.suppress(OSError):
         if node_config.load(node.layout) == node:
             return
@@ -379,6 +380,8 @@ def _node_hindrance(api: AdminApi, node: NodeConfig) -> str:
     if not processes.has_started(node.layout):  # what the API says may be from before a restart
         last_words = processes.log_tail(node.layout, processes.NODE, 1)
         return f"node {node.name} to start" + (f"; its log ends: {last_words}" if last_words else "")
+    if not runtime.listens(node.layout):
+        return f"the container runtime of node {node.name} to start"
     try:
         hindrance = hindrance_of(api.get(f"/api/v1/nodes/{node.name}"))
     except OSError as error:
@@ -400,7 +403,7 @@ def _example_images(layouts: Sequence[MachineLayout]) -> str:
         return "nginx and busybox come from the image registry, which can be reached"
     try:
         for recipe, name in missing.items():
-            preload.load_into_all(layouts, preload.archive(first, recipe, name))
+            preload.load_into_all(layouts, preload.archive(first, recipe, name), "packages")
     except (PackageError, RuntimeError) as error:  # the cluster does without them
         return f"no image registry can be reached, and building images failed ({error}); use `navarch image load FILE`"
     return "no image registry can be reached: nginx and busybox were built from this distribution's packages"

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import os
 import re
 import signal
@@ -9,6 +10,7 @@ import socket
 import subprocess
 import sys
 from collections.abc import Mapping
+from contextlib import suppress
 from pathlib import Path
 from urllib.parse import urlsplit
 
@@ -28,6 +30,8 @@ MOVER = "store-mover"
 """The command that moves the cluster to another store. While it does, no control plane is started."""
 CONFIGURED = "configured"
 """The file beside the pid files which says that the node was prepared since the machine started."""
+PROXY_MARK = "PROXY_FILE"
+"""The variable in containerd's environment with what the proxy's file said when it was started."""
 OUTSIDE = 200
 """The descriptor by which a supervisor holds on to the mount namespace that it was started in."""
 
@@ -77,7 +81,23 @@ def child(node: NodeConfig, name: str) -> Child:
         NODE,
         BOX,
     )  # or the start of many containers keeps a leader from renewing its Lease
-    return Child(name, command, layout.run, layout.logs, environment_of(node.spec, os.environ), urgent)
+    own = _runtime_variables(layout) if name == CONTAINERD else {}
+    return Child(name, command, layout.run, layout.logs, environment_of(node.spec, {**os.environ, **own}), urgent)
+
+
+def _runtime_variables(layout: MachineLayout) -> dict[str, str]:
+    proxy = runtime.proxy_variables(layout)
+    return {**proxy, PROXY_MARK: json.dumps(proxy)} if proxy else {}
+
+
+def follow_proxy(layout: MachineLayout) -> None:
+    """Starts containerd anew where it runs with another proxy than the file names. Containers go on meanwhile."""
+    if found := process(layout, CONTAINERD):
+        with suppress(FileNotFoundError, ProcessLookupError):
+            lines = Path(f"/proc/{found.pid}/environ").read_text(errors="replace").split("\0")
+            has = next((line.partition("=")[2] for line in lines if line.startswith(f"{PROXY_MARK}=")), None)
+            if has != _runtime_variables(layout).get(PROXY_MARK):
+                restart(layout, CONTAINERD)
 
 
 MEMBERS = tuple(numbered(ETCD, number + 1) for number in range(MAX_PLANES))
@@ -150,11 +170,16 @@ def prepare_mounts(layout: MachineLayout) -> None:
     """Makes the private mount namespace fit for containers. Harmless when done twice."""
     subprocess.run([program("mount"), "--make-rslave", "/"], check=True)
     subprocess.run([program("mount"), "--make-rshared", "/"], check=True)
+    hide_hybrid_cgroups()
+    node_paths.show_in_cluster(layout)
+
+
+def hide_hybrid_cgroups() -> None:
+    """Takes the mount that crun refuses to run beside out of this mount namespace, which must be a private one."""
     if unified := hybrid_cgroup_mount():
         subprocess.run([program("umount"), str(unified)], check=True)
         # crun makes folders there nevertheless, and systemd leaves the place read-only.
         subprocess.run([program("mount"), "-t", "tmpfs", "none", str(unified)], check=True)
-    node_paths.show_in_cluster(layout)
 
 
 def process(layout: MachineLayout, name: str) -> Process | None:

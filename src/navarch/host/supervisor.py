@@ -206,10 +206,13 @@ def _follow(children: Sequence[Child], wanted: Callable[[], Sequence[Child]]) ->
     """Returns the children from now on, and stops the others."""
     known = {child.name: child for child in children}
     try:
-        now = [known.pop(child.name, child) for child in wanted()]
+        fresh = wanted()
     except Exception as error:  # a damaged file must not end what runs
         _say("E", f"the processes stay as they are: {error}")
         return children
+    now = [known.pop(child.name, child) for child in fresh]
+    for child, newer in zip(now, fresh, strict=True):
+        child.environment = newer.environment  # for its next start
     for child in known.values():
         child.stop(10.0)
         if child.pidfd >= 0:

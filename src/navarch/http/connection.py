@@ -140,7 +140,6 @@ class HttpConnection(asyncio.Protocol):
         self._pump()
         if not self._paused:
             self.server.owe(self, self._outgoing.size)
-        if not self._paused:
             self._drained()
 
     # -- parsing
@@ -203,12 +202,17 @@ class HttpConnection(asyncio.Protocol):
         if self._closing:
             if self._lingering and self._body_bytes > self.server.limits.linger_bytes:
                 self.abort()
-            return
-        if self._body_bytes > self.server.limits.body_bytes:
+        elif self._body_bytes > self.server.limits.body_bytes:
             self._refuse_body()
-            return
-        self._body.append(body)
-        self.server.hold(self, len(body) + 64)  # a small piece takes more than its bytes
+        else:
+            self._keep(body)
+
+    def _keep(self, piece: bytes) -> None:
+        self._body.append(piece)
+        self.server.hold(self, len(piece) + 64)  # a small piece takes more than its bytes
+
+    def _whole_body(self) -> bytes:
+        return b"".join(self._body) if self._body else b""
 
     def on_message_complete(self) -> None:
         if self._closing:
@@ -222,12 +226,9 @@ class HttpConnection(asyncio.Protocol):
             return
         if "://" in path:  # absolute form, as proxies send it
             path = "/" + path.partition("://")[2].partition("/")[2]
-        body = b"".join(self._body) if self._body else b""
-        method = self._parser.get_method().decode("latin-1")
+        method, body, self._body = self._parser.get_method().decode("latin-1"), self._whole_body(), []
         request = self.server.request_type(method, path, query, self._head.headers, body, self)
-        self._body = []
-        keep = bool(self._parser.should_keep_alive())
-        self._waiting.append((request, keep, bool(self._parser.should_upgrade())))
+        self._waiting.append((request, bool(self._parser.should_keep_alive()), bool(self._parser.should_upgrade())))
         if len(self._waiting) >= self.server.limits.pipelined:
             self._transport.pause_reading()
         if not self.busy:
@@ -332,8 +333,7 @@ class HttpConnection(asyncio.Protocol):
             return  # the answer under way is the last
         response = self.server.error(status, message)
         body = response.body if isinstance(response.body, bytes) else b"".join(response.body)
-        framing = f"Content-Length: {len(body)}\r\n".encode()
-        self._send(header_block(response, self.server.date(), False, framing) + body)
+        self._send(header_block(response, self.server.date(), False, b"Content-Length: %d\r\n" % len(body)) + body)
         if self._lingering:
             self._expect(self.server.limits.linger_seconds)
         else:

@@ -62,6 +62,8 @@ def plain_error(status: int, message: str) -> Response:
 class Server:
     """A listening server. Made by `serve`."""
 
+    connection_type: type[HttpConnection] = HttpConnection
+
     def __init__(
         self,
         handler: Handler,
@@ -129,7 +131,7 @@ class Server:
 
     async def _bind(self, host: str | list[str], port: int) -> None:
         loop = asyncio.get_running_loop()
-        self._listener = await loop.create_server(lambda: HttpConnection(self), host, port, backlog=1024)
+        self._listener = await loop.create_server(lambda: self.connection_type(self), host, port, backlog=1024)
         self.port = self._listener.sockets[0].getsockname()[1]
 
     def gives_away(self, transport: asyncio.BaseTransport) -> bool:

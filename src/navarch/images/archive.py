@@ -13,6 +13,8 @@ from pathlib import Path
 import orjson
 
 ARCHITECTURES = {"x86_64": "amd64", "aarch64": "arm64", "armv7l": "arm", "ppc64le": "ppc64le", "s390x": "s390x"}
+NO_TIME = "1970-01-01T00:00:00Z"
+"""The date of reproducible images. On an image without any, buildah keeps no step for the next build."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -73,7 +75,8 @@ def write(image: Image, path: Path) -> None:
             "os": "linux",
             "config": process,
             "rootfs": {"type": "layers", "diff_ids": ["sha256:" + hashlib.sha256(data).hexdigest()]},
-            "history": [{"created_by": "navarch"}],
+            "created": NO_TIME,
+            "history": [{"created": NO_TIME, "created_by": "navarch"}],
         }
     )
     config_name = hashlib.sha256(config).hexdigest() + ".json"

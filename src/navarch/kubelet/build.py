@@ -140,7 +140,7 @@ def _context(basis: _Basis, claims: ClaimManager, attached: CsiVolumes) -> tuple
         basis.workers,
     )
     sources = Sources(client, world, workers.refresh)
-    auths = CredentialProviders(config.credential_providers, world).auths
+    auths = CredentialProviders(config.credential_providers, world, config.docker_config).auths
     records = PullRecords(config.root / "image-pulls.json")
     images = ImageManager(
         cri, world, emit, config.loaded_images, records, auths, config.parallel_pulls, config.image_makers

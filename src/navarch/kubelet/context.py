@@ -143,6 +143,8 @@ class KubeletConfig:
     container starts before. Raises OSError."""
     credential_providers: Sequence[Provider] = ()
     """Programs that know the credentials of registries."""
+    docker_config: Path | None = None
+    """A file with credentials for all pods, as `docker login` writes it. It need not be there."""
 
     def thresholds(self) -> Thresholds:
         return Thresholds(self.eviction_hard, self.eviction_soft, self.eviction_patience, self.eviction_reclaim)

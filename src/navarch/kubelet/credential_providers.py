@@ -16,7 +16,7 @@ from typing import Any, NamedTuple
 
 import orjson
 
-from navarch.kubelet.image_manager import serves
+from navarch.kubelet.image_manager import docker_credentials, serves
 from navarch.machinery import durations
 from navarch.machinery.clock import World
 from navarch.machinery.decode import parse_yaml
@@ -98,10 +98,10 @@ class Answer(NamedTuple):
 
 
 class CredentialProviders:
-    """Asks the providers that an image matches."""
+    """Asks the providers that an image matches, and reads the node's own file of credentials."""
 
-    def __init__(self, providers: Sequence[Provider], world: World) -> None:
-        self._world = world
+    def __init__(self, providers: Sequence[Provider], world: World, docker_config: Path | None = None) -> None:
+        self._world, self._docker_config = world, docker_config
         self._providers = [(provider, asyncio.Lock()) for provider in providers]
         self._kept: dict[tuple[int, str], tuple[float, Mapping[str, Auth]]] = {}
         """(number of a provider, what its answer holds for) -> (until when, the answer)."""
@@ -116,7 +116,8 @@ class CredentialProviders:
                         found |= await self._ask(number, provider, repository)
                 except PluginFailure as error:
                     log.warning("no credentials for %s: %s", repository, error)
-        return [found[name] for name in sorted(found, reverse=True) if serves(name, repository)]
+        provided = [found[name] for name in sorted(found, reverse=True) if serves(name, repository)]
+        return [*provided, *(read_docker_config(self._docker_config, repository) if self._docker_config else ())]
 
     async def _ask(self, number: int, provider: Provider, repository: str) -> Mapping[str, Auth]:
         places = {"Image": repository, "Registry": repository.partition("/")[0], "Global": ""}
@@ -131,6 +132,17 @@ class CredentialProviders:
                 self._kept.clear()
             self._kept[number, places[answer.kind]] = now + answer.keep, answer.auths
         return answer.auths
+
+
+def read_docker_config(file: Path, repository: str) -> list[Auth]:
+    """Returns the credentials that a config.json has for a repository. A damaged file has none, and the log says so."""
+    try:
+        return docker_credentials(repository, orjson.loads(file.read_bytes())["auths"].items())
+    except FileNotFoundError:
+        pass
+    except (OSError, ValueError, KeyError, TypeError, AttributeError) as error:
+        log.warning("%s gives no credentials: %s", file, type(error).__name__)  # its text may show some
+    return []
 
 
 async def _run(provider: Provider, repository: str) -> bytes:

@@ -46,7 +46,7 @@ class ImageError(Exception):
 
 def credentials(image: str, secrets: Iterable[Obj]) -> list[dict[str, Any]]:
     """The CRI's AuthConfigs that the pull secrets hold for an image, those for the longest names of registries first."""
-    found: list[tuple[str, dict[str, Any]]] = []
+    found: list[tuple[str, Obj]] = []
     for secret in secrets:
         key = DOCKER_CONFIG.get(secret.get("type", ""))
         data = (secret.get("data") or {}).get(key or "")
@@ -57,8 +57,13 @@ def credentials(image: str, secrets: Iterable[Obj]) -> list[dict[str, Any]]:
         except (ValueError, orjson.JSONDecodeError):
             continue
         entries = config.get("auths") or {} if key == ".dockerconfigjson" else config
-        found += [(_place(server), _auth(entry)) for server, entry in entries.items()]
-    name = repository(normalised(image))
+        found += entries.items()
+    return docker_credentials(repository(normalised(image)), found)
+
+
+def docker_credentials(name: str, entries: Iterable[tuple[str, Obj]]) -> list[dict[str, Any]]:
+    """Picks the AuthConfigs for a repository from the servers and entries of docker's configuration files."""
+    found = [(_place(server), _auth(entry)) for server, entry in entries]
     return [auth for place, auth in sorted(found, key=lambda each: each[0], reverse=True) if _serves(place, name)]
 
 

@@ -16,7 +16,7 @@ from navarch.http.server import Server, serve
 from navarch.http.streaming import pour
 from navarch.http.tls import TlsConfig
 from navarch.kubelet import host_logs, logs, node_metrics, sockets
-from navarch.kubelet.auth import Access
+from navarch.kubelet.auth import Access, Visitor
 from navarch.kubelet.cri import Cri, CriError
 from navarch.kubelet.logs import LogOptions
 from navarch.kubelet.runtime_state import Container, PodRuntime
@@ -73,6 +73,8 @@ class KubeletServer:
         extras: Extras,
     ) -> None:
         """`log_path(pod, container, run)` is a container's log file; `disk` a folder on the pods' file system."""
+        self.guests: dict[str, Callable[[Request, Visitor | None], Awaitable[Response]]] = {}
+        """The first part of a path -> another part of the node that is served here, and judges its visitors itself."""
         self._node = node
         self._cri = cri
         self._access = access
@@ -113,10 +115,12 @@ class KubeletServer:
         return self._server.port if self._server is not None else 0
 
     async def _handle(self, request: Request) -> Response:
+        parts = request.segments()
+        if parts and (guest := self.guests.get(parts[0])):
+            return await guest(request, await self._access.visitor(request))
         code, why = await self._access.check(request)
         if code:
             return _text(code, why)
-        parts = request.segments()
         route = self._routes.get(parts[0]) if parts else None
         if route is None:
             return _text(404, "404 page not found\n")

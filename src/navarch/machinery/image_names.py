@@ -50,3 +50,11 @@ def normalised(image: str) -> str:
     `nginx`, `docker.io/nginx` and `index.docker.io/library/nginx:latest` are all docker.io/library/nginx:latest."""
     name = parse(image)
     return f"{name.registry}/{name.path}" + (f"@{name.digest}" if name.digest else f":{name.tag}")
+
+
+def short(whole: str) -> str:
+    """Returns a whole name as people write it: docker.io/library/nginx:latest is nginx:latest."""
+    for prefix in (f"{DEFAULT_REGISTRY}/library/", f"{DEFAULT_REGISTRY}/"):
+        if whole.startswith(prefix) and normalised(rest := whole.removeprefix(prefix)) == whole:
+            return rest
+    return whole

@@ -45,6 +45,7 @@ from navarch.node.launch import Launch
 from navarch.node.layout import MachineLayout
 from navarch.node.membership import MembershipController
 from navarch.node.node_paths import CONTAINER_LOGS, KUBELET, POD_LOGS
+from navarch.node.registry import OwnRegistry
 from navarch.node.trust import Trust
 from navarch.proxy.proxy import Proxy, ProxyConfig
 
@@ -83,6 +84,7 @@ def kubelet_config(node: NodeConfig, node_ips: tuple[str, ...]) -> KubeletConfig
         sandbox_image=runtime.PAUSE_IMAGE,
         load_sandbox_image=lambda: preload.load_pause(layout),
         image_makers={ENVOY_IMAGE: lambda present: preload.load_envoy(layout, present)},
+        docker_config=layout.docker_config,
         eviction_hard=EVICTION_HARD,
         has_cloud=node.spec.aws is not None,
     )
@@ -204,7 +206,10 @@ class Node:
         announcer = Announcer(announcing, client, informers, world)
         self._network.on_silent_nodes(announcer.set_silent_nodes)
         self._dns = DnsServer(dns_config(config, node_ips), client, informers, world)
+        registry = OwnRegistry(config, informers, world)
+        self.kubelet.server.guests["v2"] = registry.serve_node
         self._parts: list[Agent] = [
+            registry,
             self.kubelet,
             self._network,
             proxy,

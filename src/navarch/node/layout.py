@@ -195,6 +195,21 @@ class MachineLayout:
         """Names of the images that were loaded by hand: no registry can refresh them (JSON list)."""
         return self.state / "loaded-images.json"
 
+    @property
+    def image_origins(self) -> Path:
+        """Where each of those came from (JSON object)."""
+        return self.state / "image-origins.json"
+
+    @property
+    def builds(self) -> Path:
+        """The layers that `navarch image build` keeps for the next time."""
+        return self.state / "builds"
+
+    @property
+    def own_registry(self) -> Path:
+        """The images in the cluster's registry, on the node that serves it."""
+        return self.state / "registry"
+
     # -- what somebody may put there, for all of the cluster's nodes on this machine
 
     @property
@@ -216,3 +231,13 @@ class MachineLayout:
     def registries(self) -> Path:
         """containerd's hosts.toml of each registry."""
         return self.state_root / self.name / "registries"
+
+    @property
+    def docker_config(self) -> Path:
+        """Credentials of registries for all pods, as `docker login` writes them."""
+        return self.registries / "config.json"
+
+    @property
+    def registry_proxy(self) -> Path:
+        """The proxy through which images are pulled, as lines of NAME=value."""
+        return self.registries / "proxy.env"

@@ -14,7 +14,7 @@ import tarfile
 import tempfile
 import threading
 import zlib
-from collections.abc import Callable, Generator, Mapping, Sequence
+from collections.abc import Callable, Collection, Generator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
@@ -48,7 +48,7 @@ def archive(layout: MachineLayout, recipe: str, name: str) -> Path:
     return path
 
 
-def load(layout: MachineLayout, path: Path) -> list[str]:
+def load(layout: MachineLayout, path: Path, origin: str = "") -> list[str]:
     """Imports an OCI or docker archive, compressed or not, into the cluster's runtime; returns its images' whole names.
 
     The names are remembered: no registry can refresh such an image, so imagePullPolicy Always is content with it.
@@ -60,14 +60,14 @@ def load(layout: MachineLayout, path: Path) -> list[str]:
             layout, plain, "--digests"
         )  # an image without a name has its digest
     names = [_renamed(layout, name, digest) for name, digest in found.items()]
-    _remember(layout, [name for name in names if name != PAUSE_IMAGE])
+    remember(layout, {name: origin for name in names if name != PAUSE_IMAGE})
     return names
 
 
-def load_into_all(layouts: Sequence[MachineLayout], path: Path) -> list[str]:
+def load_into_all(layouts: Sequence[MachineLayout], path: Path, origin: str) -> list[str]:
     """Loads an archive into several nodes at once, as `load` does."""
     with _plain(path, layouts[0].state) as plain, ThreadPoolExecutor(4) as threads:
-        return [*threads.map(lambda layout: load(layout, plain), layouts)].pop()
+        return [*threads.map(lambda layout: load(layout, plain, origin), layouts)].pop()
 
 
 def copy_loaded(source: MachineLayout, target: MachineLayout) -> None:
@@ -157,10 +157,21 @@ def loaded(layout: MachineLayout) -> list[str]:
         return []
 
 
-def _remember(layout: MachineLayout, names: list[str]) -> None:
+def origins(layout: MachineLayout) -> dict[str, str]:
+    """Returns where each image came from that was loaded by hand; empty where that is not known."""
+    known: dict[str, str] = {}
+    with contextlib.suppress(FileNotFoundError):
+        known = orjson.loads(layout.image_origins.read_bytes())
+    return {name: known.get(name, "") for name in loaded(layout)}
+
+
+def remember(layout: MachineLayout, added: Mapping[str, str], removed: Collection[str] = ()) -> None:
+    """Changes the record of images that were loaded by hand; `added` has their origins."""
     with open(layout.state / ".images.lock", "w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
-        write_atomically(layout.loaded_images, orjson.dumps(sorted({*loaded(layout), *names})), 0o644)
+        now = {name: origin for name, origin in {**origins(layout), **added}.items() if name not in removed}
+        write_atomically(layout.image_origins, orjson.dumps(now), 0o644)
+        write_atomically(layout.loaded_images, orjson.dumps(sorted(now)), 0o644)
 
 
 def registry_reachable(layout: MachineLayout) -> bool:
@@ -187,7 +198,7 @@ def _other_ways(layout: MachineLayout) -> bool:
     """Whether the runtime was told of mirrors or proxies: the registry itself need not be in sight then."""
     proxies = ("HTTPS_PROXY", "https_proxy", "HTTP_PROXY", "http_proxy")
     mirrored = any((layout.registries / name).exists() for name in ("docker.io", "_default"))
-    return mirrored or any(name in os.environ for name in proxies)
+    return mirrored or layout.registry_proxy.exists() or any(name in os.environ for name in proxies)
 
 
 def _found(host: str, port: int, seconds: float) -> bool:

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import re
+import socket
 import subprocess
 
 from navarch.host.files import write_atomically
@@ -13,6 +15,7 @@ from navarch.node.layout import MachineLayout
 
 PAUSE_IMAGE = "navarch.local/pause:1"
 """The sandbox image: always loaded, never pulled."""
+PROXY_LINE = re.compile(r"^[ \t]*(?:export +)?((?:https?|no)_proxy)=(.*)$", re.IGNORECASE | re.MULTILINE)
 
 
 def containerd_config(layout: MachineLayout, cni_bin: str, crun_path: str) -> str:
@@ -64,6 +67,21 @@ def write_configuration(layout: MachineLayout) -> None:
 
 def containerd_command(layout: MachineLayout) -> list[str]:
     return [program("containerd"), "--config", str(layout.state / "containerd.toml")]
+
+
+def listens(layout: MachineLayout) -> bool:
+    with socket.socket(socket.AF_UNIX) as probe:
+        probe.settimeout(1)
+        return probe.connect_ex(str(layout.containerd_socket)) == 0
+
+
+def proxy_variables(layout: MachineLayout) -> dict[str, str]:
+    """Reads the proxy for pulls, as variables of an environment. Each is in both cases: programs differ in which they prefer."""
+    try:
+        found = PROXY_LINE.findall(layout.registry_proxy.read_text(errors="replace"))
+    except FileNotFoundError:
+        return {}
+    return {each: value.strip().strip("\"'") for name, value in found for each in (name.upper(), name.lower())}
 
 
 def ctr(layout: MachineLayout, *arguments: str, timeout: float = 120) -> str:

@@ -13,8 +13,9 @@ from typing import NamedTuple
 import pytest
 from tests.support.aws import RunningBox, running_box
 
-from navarch.awslocal.ecr.blobs import digest_of
-from navarch.awslocal.ecr.registry import UNUSED_SECONDS, Registry
+from navarch.awslocal.ecr.registry import Registry
+from navarch.images.registry.blobs import digest_of
+from navarch.images.registry.repository import UNUSED_SECONDS
 from navarch.kubelet.credential_providers import CredentialProviders
 from navarch.node import ecr
 from navarch.node.layout import MachineLayout

@@ -6,44 +6,39 @@ import asyncio
 import base64
 import re
 import shutil
-from collections.abc import Awaitable, Callable, Mapping
+from collections.abc import Awaitable, Mapping
 from datetime import UTC, datetime
 from pathlib import Path
 from urllib.parse import quote, unquote
 
 import orjson
 
-from navarch.awslocal.ecr.blobs import Blobs
-from navarch.awslocal.ecr.repository import Repository, refusal
+from navarch.awslocal.ecr.manifests import EcrManifests
 from navarch.awslocal.identity.gate import Gate
 from navarch.awslocal.interface import ACCOUNT, Call, Operation, Part
 from navarch.cloud.aws.api import AwsError
 from navarch.cloud.aws.spec import box_registry
 from navarch.http.messages import Request, Response
+from navarch.images.registry.blobs import Blobs
+from navarch.images.registry.repository import ANSWERS, PATH, UNUSED_SECONDS, Repository, refusal
 from navarch.machinery.types import Obj
 
 PASSWORD_SECONDS = 12 * 3600.0
-UNUSED_SECONDS = 3600.0
-"""How long a blob that no image needs is kept: its manifest may be on its way."""
-PATH = re.compile(
-    r"/v2/(?:(?P<name>[a-z0-9][a-z0-9._/-]{1,255})/(?P<kind>blobs/uploads|blobs|manifests|tags)/(?P<rest>[^/]*)|(?P<all>_catalog))?"
-)
 REGION = re.compile(r"[a-z0-9-]{1,30}")
-Answer = Callable[[Repository, Request, str], Awaitable[Response]]
-ROUTES: dict[tuple[str, str], tuple[Answer, str]] = {
-    ("HEAD", "blobs"): (Repository.get_blob, "BatchCheckLayerAvailability"),
-    ("GET", "blobs"): (Repository.get_blob, "GetDownloadUrlForLayer"),
-    ("POST", "blobs/uploads"): (Repository.begin_upload, "InitiateLayerUpload"),
-    ("GET", "blobs/uploads"): (Repository.upload, "UploadLayerPart"),
-    ("PATCH", "blobs/uploads"): (Repository.upload, "UploadLayerPart"),
-    ("DELETE", "blobs/uploads"): (Repository.upload, "UploadLayerPart"),
-    ("PUT", "blobs/uploads"): (Repository.upload, "CompleteLayerUpload"),
-    ("HEAD", "manifests"): (Repository.get_manifest, "BatchGetImage"),
-    ("GET", "manifests"): (Repository.get_manifest, "BatchGetImage"),
-    ("PUT", "manifests"): (Repository.put_manifest, "PutImage"),
-    ("GET", "tags"): (Repository.list_tags, "ListImages"),
+ACTIONS = {
+    ("HEAD", "blobs"): "BatchCheckLayerAvailability",
+    ("GET", "blobs"): "GetDownloadUrlForLayer",
+    ("POST", "blobs/uploads"): "InitiateLayerUpload",
+    ("GET", "blobs/uploads"): "UploadLayerPart",
+    ("PATCH", "blobs/uploads"): "UploadLayerPart",
+    ("DELETE", "blobs/uploads"): "UploadLayerPart",
+    ("PUT", "blobs/uploads"): "CompleteLayerUpload",
+    ("HEAD", "manifests"): "BatchGetImage",
+    ("GET", "manifests"): "BatchGetImage",
+    ("PUT", "manifests"): "PutImage",
+    ("GET", "tags"): "ListImages",
 }
-"""Who answers a request, and the action that IAM must allow for it."""
+"""A request's method and the kind in its path -> the action that IAM must allow for it."""
 
 
 class Registry(Part):
@@ -87,7 +82,8 @@ class Registry(Part):
     async def _answer(self, request: Request, path: re.Match[str], region: str, ticket: str) -> Response:
         name = path["name"]
         otherwise = "DescribeRepositories" if path["all"] else "GetAuthorizationToken"
-        answer, action = ROUTES.get((request.method, path["kind"]), (None, otherwise))
+        asked = request.method, path["kind"]
+        answer, action = ANSWERS.get(asked), ACTIONS.get(asked, otherwise)
         if name and answer is None:
             return refusal(405, "UNSUPPORTED", "The operation is not supported; `aws ecr` deletes images")
         try:
@@ -118,7 +114,7 @@ class Registry(Part):
             await self._repository(folder.parent.name, unquote(folder.name)).collect_garbage(now - UNUSED_SECONDS)
 
     def _repository(self, region: str, name: str) -> Repository:
-        return Repository(name, self.box.api_in(region), Blobs(self._folder(region, name)))
+        return Repository(name, EcrManifests(name, self.box.api_in(region)), Blobs(self._folder(region, name)))
 
     def _folder(self, region: str, name: str) -> Path:
         return self.box.folder / "ecr" / region / quote(name, safe="")

@@ -29,6 +29,7 @@ from navarch.machinery.deny_list import DENY_LIST
 from navarch.machinery.errors import StatusError
 from navarch.machinery.types import Obj
 from navarch.node.identity import GROUP as NODES
+from navarch.node.registry import REGISTRY
 from navarch.node.spec import CONFIG_MAP, CONFIG_MAP_FIELD, ClusterSpec
 from navarch.node.trust import ROOT_CA
 
@@ -141,7 +142,8 @@ def kept(spec: ClusterSpec) -> Iterator[tuple[Resource, Obj]]:
     if spec.aws:
         yield from _rights_of_volumes()
     metadata = {"name": NODE_CONFIG, "namespace": CONFIG_MAP.namespace}
-    names = [CONFIG_MAP.name, corefile.NAME, planes.CONFIG_MAP.name, DENY_LIST.name, ROOT_CA.name, kube_proxy.KEY.name]
+    keys = CONFIG_MAP, planes.CONFIG_MAP, DENY_LIST, ROOT_CA, kube_proxy.KEY, REGISTRY
+    names = [corefile.NAME, *(key.name for key in keys)]
     rule = _rule("", "configmaps") | {"resourceNames": names}
     readers = [_reference("Group", NODES), _reference("Group", JOINING_NODES)]
     yield ROLES, {"metadata": metadata, "rules": [rule]}

@@ -4,18 +4,45 @@ from __future__ import annotations
 
 import asyncio
 import re
-from typing import Any, cast
+from collections.abc import Awaitable, Callable
+from typing import Any, NamedTuple, Protocol, cast
 
 import orjson
 
-from navarch.awslocal.ecr.blobs import DIGEST, Blobs, digest_of
-from navarch.cloud.aws.api import AwsApi, AwsError
 from navarch.http.messages import Request, Response
-from navarch.machinery.types import Obj
+from navarch.images.registry.blobs import DIGEST, Blobs, digest_of
 
+PATH = re.compile(
+    r"/v2/(?:(?P<name>[a-z0-9][a-z0-9._/-]{0,255})/(?P<kind>blobs/uploads|blobs|manifests|tags)/(?P<rest>[^/]*)|(?P<all>_catalog))?"
+)
+UNUSED_SECONDS = 3600.0
+"""How long a blob that no image needs is kept: its manifest may be on its way."""
 TAG = re.compile(r"[A-Za-z0-9_][A-Za-z0-9_.-]{0,127}")
 MANIFEST_BYTES = 4 << 20
 DIGEST_HEADER = "Docker-Content-Digest"
+
+
+class Manifest(NamedTuple):
+    content: bytes
+    media_type: str
+
+
+class Refused(Exception):
+    """A manifest is not taken. The arguments are the protocol's code, and a message."""
+
+
+class Manifests(Protocol):
+    """The place where a repository keeps its manifests. A reference is a tag or a digest."""
+
+    async def get(self, reference: str) -> Manifest | None: ...
+
+    async def put(self, reference: str, manifest: Manifest) -> None:
+        """Raises Refused."""
+        ...
+
+    async def tags(self) -> list[str]: ...
+
+    async def digests(self) -> set[str]: ...
 
 
 def refusal(status: int, code: str, message: str) -> Response:
@@ -35,8 +62,8 @@ def blobs_of(manifest: str | bytes) -> set[str]:
 class Repository:
     """Its public methods take a request, and what the request's path has after the repository's name and the verb."""
 
-    def __init__(self, name: str, api: AwsApi, blobs: Blobs) -> None:
-        self._name, self._api, self._blobs = name, api, blobs
+    def __init__(self, name: str, manifests: Manifests, blobs: Blobs) -> None:
+        self._name, self._manifests, self._blobs = name, manifests, blobs
 
     async def get_blob(self, request: Request, digest: str) -> Response:
         try:
@@ -73,10 +100,9 @@ class Repository:
         return Response(status, headers=[*headers, ("Docker-Upload-UUID", upload)])
 
     async def get_manifest(self, request: Request, reference: str) -> Response:
-        if not (image := await self._image(reference)):
+        if not (found := await self._manifests.get(reference)):
             return refusal(404, "MANIFEST_UNKNOWN", "Requested image not found")
-        manifest = image["imageManifest"].encode()
-        return Response(200, manifest, image["imageManifestMediaType"], [(DIGEST_HEADER, digest_of(manifest))])
+        return Response(200, found.content, found.media_type, [(DIGEST_HEADER, digest_of(found.content))])
 
     async def put_manifest(self, request: Request, reference: str) -> Response:
         digest = digest_of(request.body)
@@ -90,45 +116,38 @@ class Repository:
             return refusal(400, "MANIFEST_INVALID", str(error))
         if missing:
             return refusal(400, "MANIFEST_BLOB_UNKNOWN", f"Layer {missing[0]} is not in the repository")
-        former = await self._image(reference)
-        if former and former["imageId"]["imageDigest"] == digest:
-            return self._created("manifests", digest)
-        media = request.headers.get("content-type", "")
         try:
-            await self._put(request.body.decode(), media, **({} if reference == digest else {"imageTag": reference}))
-        except AwsError as error:
-            return refusal(400, "TAG_INVALID" if "AlreadyExists" in error.code else "MANIFEST_INVALID", error.message)
-        if former and not await self._image(former["imageId"]["imageDigest"]):  # moto drops what loses its last tag
-            await self._put(former["imageManifest"], former["imageManifestMediaType"])
+            await self._manifests.put(reference, Manifest(request.body, request.headers.get("content-type", "")))
+        except Refused as error:
+            return refusal(400, *error.args)
         return self._created("manifests", digest)
 
     async def list_tags(self, request: Request, _: str) -> Response:
-        tags = sorted(each["imageTag"] for each in await self._image_ids() if each.get("imageTag"))
-        return Response(200, orjson.dumps({"name": self._name, "tags": tags}))
+        return Response(200, orjson.dumps({"name": self._name, "tags": sorted(await self._manifests.tags())}))
 
     async def collect_garbage(self, before: float) -> None:
         """Deletes the blobs that no image needs, and that nobody has touched since the time `before`."""
         used: set[str] = set()
-        for digest in {each["imageDigest"] for each in await self._image_ids()}:
-            if image := await self._image(digest):
-                used |= set(DIGEST.findall(image["imageManifest"]))
+        for digest in await self._manifests.digests():
+            if found := await self._manifests.get(digest):
+                used |= set(DIGEST.findall(found.content.decode()))
         await asyncio.to_thread(self._blobs.collect, used, before)
-
-    async def _image_ids(self) -> list[Obj]:
-        return await self._api.paginate("ecr", "list_images", "imageIds", repositoryName=self._name)
-
-    async def _image(self, reference: str) -> Obj | None:
-        wanted = {"imageDigest" if DIGEST.fullmatch(reference) else "imageTag": reference}
-        found = await self._api.call("ecr", "batch_get_image", repositoryName=self._name, imageIds=[wanted])
-        return next(iter(found["images"]), None)
-
-    async def _put(self, manifest: str, media: str, **tag: str) -> None:
-        image = {
-            "imageManifest": manifest,
-            "imageManifestMediaType": media,
-            "imageDigest": digest_of(manifest.encode()),
-        }
-        await self._api.call("ecr", "put_image", repositoryName=self._name, **image, **tag)
 
     def _created(self, kind: str, digest: str) -> Response:
         return Response(201, headers=[("Location", f"/v2/{self._name}/{kind}/{digest}"), (DIGEST_HEADER, digest)])
+
+
+ANSWERS: dict[tuple[str, str], Callable[[Repository, Request, str], Awaitable[Response]]] = {
+    ("HEAD", "blobs"): Repository.get_blob,
+    ("GET", "blobs"): Repository.get_blob,
+    ("POST", "blobs/uploads"): Repository.begin_upload,
+    ("GET", "blobs/uploads"): Repository.upload,
+    ("PATCH", "blobs/uploads"): Repository.upload,
+    ("DELETE", "blobs/uploads"): Repository.upload,
+    ("PUT", "blobs/uploads"): Repository.upload,
+    ("HEAD", "manifests"): Repository.get_manifest,
+    ("GET", "manifests"): Repository.get_manifest,
+    ("PUT", "manifests"): Repository.put_manifest,
+    ("GET", "tags"): Repository.list_tags,
+}
+"""A request's method and the kind in its path -> who answers it."""

@@ -1,0 +1,1 @@
+"""The work of `navarch image`: finding images on the machine, building them, and saying which the nodes have."""
