@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from functools import cache, lru_cache
+from functools import lru_cache
 from typing import Any, NamedTuple
 
 import orjson
@@ -92,18 +92,10 @@ def dump(tree: Any, pretty: bool = False) -> bytes:
     return orjson.dumps(tree, option=orjson.OPT_INDENT_2 if pretty else orjson.OPT_APPEND_NEWLINE)
 
 
-@cache
-def _dumper() -> Any:
-    """A dumper that writes out everything: what a tree holds twice is no alias."""
-    import yaml
-
-    return type("Dumper", (getattr(yaml, "CSafeDumper", yaml.SafeDumper),), {"ignore_aliases": lambda *_: True})
-
-
 def to_yaml(tree: Any) -> bytes:
-    import yaml
+    from navarch.machinery.yaml_text import write_yaml
 
-    return yaml.dump(tree, Dumper=_dumper(), allow_unicode=True).encode()
+    return write_yaml(tree).encode()
 
 
 def encode(tree: Obj, media: str, definition: str, pretty: bool = False) -> bytes:

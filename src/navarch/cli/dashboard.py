@@ -25,11 +25,13 @@ async def start(kubeconfig: Obj, port: int) -> Gateway:
     """Returns a gateway that listens, with all its local routes. Raises OSError, and ValueError for the kubeconfig."""
     from navarch.client.http import HttpClient
     from navarch.client.kubeconfig import access_of
+    from navarch.dashboard import forwards
     from navarch.dashboard.gateway import Gateway
 
     gateway = Gateway(
         HttpClient.from_access(access_of(kubeconfig, Path("kubeconfig")), "navarch-dashboard"), kubeconfig
     )
+    forwards.add_to(gateway)
     await gateway.listen(port)
     return gateway
 

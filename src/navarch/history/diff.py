@@ -4,10 +4,9 @@ from __future__ import annotations
 
 import difflib
 
-import yaml
-
 from navarch.machinery import trees
 from navarch.machinery.types import Obj
+from navarch.machinery.yaml_text import write_yaml
 
 BOOKKEEPING = frozenset(("uid", "resourceVersion", "generation", "creationTimestamp", "managedFields"))
 LAST_APPLIED = "kubectl.kubernetes.io/last-applied-configuration"
@@ -48,15 +47,4 @@ def _lines(obj: Obj | None, other: Obj | None, side: str, status: bool) -> list[
     if (obj["apiVersion"], obj["kind"]) == ("v1", "Secret"):
         for name, value in trees.get(obj, "data", default={}).items():
             shown["data"][name] = "***" if value == trees.get(other, "data", name) else f"*** ({side})"
-    return yaml.dump(shown, Dumper=_Dumper, allow_unicode=True).splitlines(keepends=True)
-
-
-class _Dumper(yaml.CSafeDumper):
-    """Writes a text of several lines as a block, so that only its changed lines differ."""
-
-
-def _text(dumper: _Dumper, text: str) -> yaml.Node:
-    return yaml.ScalarNode("tag:yaml.org,2002:str", text, style="|" if "\n" in text else None)
-
-
-_Dumper.add_representer(str, _text)
+    return write_yaml(shown).splitlines(keepends=True)

@@ -285,3 +285,23 @@ def _tagged(name: str, text: str) -> Any:
     if not isinstance(value, kinds[name]) or (name != "bool" and isinstance(value, bool)):
         raise _Refused(f"cannot decode `{text}` as a !!{name}")
     return value
+
+
+class _Dumper(yaml.CSafeDumper):
+    """Writes out everything: what a tree holds twice is no alias."""
+
+    def ignore_aliases(self, data: Any) -> bool:
+        return True
+
+    def represent_text(self, text: str) -> yaml.Node:
+        """Writes several lines as a block, and quotes what would be read as something else, such as `y` and `1e3`."""
+        misread = text in _CONSTANTS or not isinstance(_resolved(text), str)
+        return yaml.ScalarNode(f"{_TAG}str", text, style="|" if "\n" in text else "'" if misread else None)
+
+
+_Dumper.add_representer(str, _Dumper.represent_text)
+
+
+def write_yaml(tree: Any) -> str:
+    """Returns YAML of which `parse_yaml` makes the same tree again."""
+    return yaml.dump(tree, Dumper=_Dumper, allow_unicode=True)

@@ -8,7 +8,7 @@ import pytest
 
 from navarch.machinery.decode import parse_yaml
 from navarch.machinery.errors import StatusError
-from navarch.machinery.yaml_text import parse_documents
+from navarch.machinery.yaml_text import parse_documents, write_yaml
 
 
 @pytest.mark.parametrize(
@@ -103,3 +103,14 @@ def test_hostile_and_broken_bodies_are_a_400(body: bytes) -> None:
         parse_yaml(body, kind="Pod")
     assert caught.value.code == 400
     assert "(must be of type Pod): yaml: " in caught.value.message
+
+
+@pytest.mark.parametrize(
+    "text", ["y", "N", "1e3", "0o17", "1_0", ".nan", "<<", "", "a\nb\n", " a\n\n", "a \nb", "é\x1b"]
+)
+def test_a_text_that_is_written_is_read_as_the_same(text: str) -> None:
+    assert parse_yaml(write_yaml({text: [text]}).encode()) == {text: [text]}
+
+
+def test_several_lines_are_written_as_a_block() -> None:
+    assert write_yaml({"file": "a\nb\n"}) == "file: |\n  a\n  b\n"

@@ -111,10 +111,11 @@ class List extends Shared {
 /**
  * Returns `{items, columns, loaded, error}`, and redraws when they change. Without a resource it returns nothing.
  * `labels` and `fields` are selectors. With `table` the items are rows: `{apiVersion, kind, metadata, cells}`.
+ * Their metadata is brief, unless `table` is "Metadata".
  */
 export function useLive(resource, { namespace = "", name = "", labels = "", fields = "", table = false } = {}) {
   const fieldSelector = [fields, name && `metadata.name=${name.replace(/[\\,=]/g, "\\$&")}`].filter(Boolean).join();
-  const query = { labelSelector: labels, fieldSelector, includeObject: table && "Brief" };
+  const query = { labelSelector: labels, fieldSelector, includeObject: table === true ? "Brief" : table };
   const path = resource && pathOf(resource, namespace);
   const key = resource && withQuery(path, query);
   if (key && !lists.has(key)) lists.set(key, new List(resource, path, query, table));
