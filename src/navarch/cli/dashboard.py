@@ -27,11 +27,13 @@ async def start(kubeconfig: Obj, port: int) -> Gateway:
     from navarch.client.kubeconfig import access_of
     from navarch.dashboard import forwards
     from navarch.dashboard.gateway import Gateway
+    from navarch.learn.routes import Routes
 
     gateway = Gateway(
         HttpClient.from_access(access_of(kubeconfig, Path("kubeconfig")), "navarch-dashboard"), kubeconfig
     )
     forwards.add_to(gateway)
+    Routes(gateway, start)
     await gateway.listen(port)
     return gateway
 

@@ -8,21 +8,26 @@ from __future__ import annotations
 import asyncio
 import sys
 from contextlib import AsyncExitStack, suppress
+from dataclasses import replace
 from pathlib import Path
 
 from navarch.apiserver.server import ApiServer
+from navarch.apiserver.storage.watchcache import ROOT, WarmStore
 from navarch.client.resources import NODES, STORAGE_CLASSES
 from navarch.cluster.addons.objects import STANDARD
 from navarch.cluster.certificates import Authority
-from navarch.cluster.forks.origin import of_server
+from navarch.cluster.forks.origin import Origin, of_server
 from navarch.host.daemon import run_until_stopped
 from navarch.learn.simulated import DONE, FOLDER, FORK, SOCKET, STOP
 from navarch.sim.hollow_nodes import Shape, node_object
+from navarch.store.interface import Page
 from navarch.testing.inprocess import NODES as NODE_CACHE
 from navarch.testing.inprocess import api_server, served, until
 from navarch.testing.options import Options
 
 MACHINES = 6
+REVISIONS = 1_000_000
+"""More than one exercise makes."""
 SHAPE = Shape(capacity={"cpu": "2", "memory": "4Gi", "ephemeral-storage": "20Gi", "pods": "110"})
 LOOK_SECONDS, IDLE_SECONDS = 10.0, 12 * 3600.0
 """It ends when its socket has been removed, or when no exercise has begun for so long."""
@@ -32,6 +37,7 @@ class Simulator:
     def __init__(self, original: ApiServer, folder: Path, stop_event: asyncio.Event) -> None:
         self._original, self._folder, self._stop_event = original, folder, stop_event
         self._authority, self._port = Authority.new("navarch-learn"), 0
+        self._revision = 0
         self._busy = asyncio.Lock()
         self._fork = AsyncExitStack()
         self.used = original.world.monotonic()
@@ -62,16 +68,20 @@ class Simulator:
     async def _renew(self) -> None:
         self.used = self._original.world.monotonic()
         await self._fork.aclose()
-        options, origin = (
-            Options(controllers=True, scheduler=True, nodes=MACHINES),
-            await of_server(self._original.core),
-        )
-        fork = served(self._folder, options, origin, authority=self._authority, port=self._port)
+        options = Options(controllers=True, scheduler=True, nodes=MACHINES)
+        fork = served(self._folder, options, await self._origin(), authority=self._authority, port=self._port)
         nodes = (await self._fork.enter_async_context(fork)).core.caches[NODE_CACHE]
         self._port = int((self._folder / "url").read_text().rpartition(":")[2])
         await until(
             "all nodes take pods", lambda: not any(n.peek()["spec"].get("taints") for n in nodes.range()), 0.005
         )
+
+    async def _origin(self) -> Origin:
+        """Copies the empty cluster, at a later revision than any fork before it: whoever watched that one has to list again."""
+        origin, store = await of_server(self._original.core), WarmStore()
+        self._revision += REVISIONS
+        store.load(Page(self._revision, (await origin.store.range(ROOT)).kvs, 0))
+        return replace(origin, store=store)
 
 
 async def serve(home: Path, stop_event: asyncio.Event) -> None:
