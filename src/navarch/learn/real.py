@@ -16,7 +16,7 @@ LABEL = "navarch.learn/lesson"
 def find(preferred: str, not_this: str) -> Obj | None:
     """Returns a kubeconfig of a cluster of Navarch on this machine that runs containers.
 
-    It tries the current context, then the preferred one, then the others. No other machine is asked."""
+    It tries the current context and the preferred one before the others. No other machine is asked."""
     files = kubeconfig.merged_files()
     for context in sorted(
         kubeconfig.contexts(files), key=lambda c: c.name not in (files["current-context"], preferred)

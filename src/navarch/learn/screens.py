@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import textwrap
 from collections.abc import Iterator, Sequence
 from itertools import groupby
@@ -125,7 +126,8 @@ def farewell(current_context: str) -> str:
 
 def _onwards(progress: Progress) -> list[tuple[str, str]]:
     lesson = progress.upcoming()
-    first = [("navarch learn start", heading(lesson))] if lesson else []
+    under_way = progress.attempt and not progress.attempt.solved
+    first = [("navarch learn" if under_way else "navarch learn start", heading(lesson))] if lesson else []
     return [*first, LIST, *([STOP] if progress.attempt else [])]
 
 
@@ -136,4 +138,10 @@ def _screen(parts: Sequence[str], next_commands: Sequence[tuple[str, str]]) -> s
 
 def _laid_out(parts: Sequence[str]) -> Iterator[str]:
     for text, commands in (block for part in parts for block in blocks(part)):
-        yield textwrap.indent(text, "  ") if commands else textwrap.fill(text, WIDTH, break_on_hyphens=False)
+        yield textwrap.indent(text, "  ") if commands else _wrapped(text)
+
+
+def _wrapped(paragraph: str) -> str:
+    """Breaks a paragraph into lines, but never a command in backticks."""
+    joined = re.sub("`[^`]*`", lambda command: command[0].replace(" ", "\0"), paragraph)
+    return textwrap.fill(joined, WIDTH, break_on_hyphens=False, break_long_words=False).replace("\0", " ")

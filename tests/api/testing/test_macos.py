@@ -34,6 +34,28 @@ def stop_when_ready():
 threading.Thread(target=stop_when_ready, daemon=True).start()
 command.main(["--secure-port", "0", "--data-dir", str(home), "--controllers", "--scheduler", "--nodes", "1"])
 """
+LEARN = """
+import asyncio, os, tempfile, threading, time, uvloop
+from navarch.learn import simulated, simulator
+from navarch.learn.course import Course
+from navarch.learn.exercise import judge
+
+with tempfile.TemporaryDirectory() as home:
+    os.environ.update(XDG_STATE_HOME=home, KUBECONFIG=f"{home}/kubeconfig")
+    course = Course()
+    course.home.mkdir(parents=True)
+    serving = threading.Thread(target=lambda: uvloop.run(simulator.serve(course.home, asyncio.Event())), daemon=True)
+    serving.start()  # here, since a process of its own would have all of Linux
+    while not (course.home / simulated.SOCKET).exists():
+        assert serving.is_alive()
+        time.sleep(0.05)
+    course.start("nodes", 0)
+    while "no node takes it" not in (said := str(judge(course.current()[1], course.place()))):
+        time.sleep(0.05)
+    print(said)
+    course.stop()
+    serving.join()
+"""
 
 
 def run_as_on_macos(script: str, directory: Path) -> str:
@@ -51,3 +73,7 @@ def test_clusters_for_tests_run(tmp_path: Path) -> None:
 
 def test_the_api_server_runs(tmp_path: Path) -> None:
     assert "API server ready" in run_as_on_macos(SERVE, tmp_path)
+
+
+def test_a_lesson_runs(tmp_path: Path) -> None:
+    assert "no node takes it" in run_as_on_macos(LEARN, tmp_path)

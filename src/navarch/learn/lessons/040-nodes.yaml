@@ -6,13 +6,16 @@ text: |
   if the pod requests more CPU or memory than other pods have left there, if it lacks a label that the pod asks for, if
   it is cordoned (closed for new pods), or if it has a taint, a mark that keeps off all pods that do not tolerate it.
 
-  A pod for which no node is left stays Pending, and is tried again when something changes.
+  A pod for which no node is left stays Pending, and is tried again when something changes. Look around:
 
     kubectl get pods -o wide
     kubectl get nodes --show-labels
     kubectl describe node node-1
 task: Deployment render needs six pods, and each fills most of a node. Get all six running.
-afterwards: In a cloud, a Pending pod is also the sign on which an autoscaler adds a node.
+afterwards: |
+  In a cloud, a Pending pod is also the sign on which an autoscaler adds a node. This shows the scheduler at work:
+
+    navarch trace kubectl run one-more --image=nginx
 choose: {m: ["1", "2", "3", "4", "5", "6"]}
 values: {spoiled: "{}"}
 setup:
