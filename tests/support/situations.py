@@ -4,8 +4,11 @@ Each file has a server, and each situation a namespace, for which `$ns` stands. 
 (KIND/NAME), and the `cause` and `remedy` that must come, in which `*` stands for anything. `result` is `failed` where there is a
 cause, unless it says `waiting`. `finds` lists further patterns for the whole answer. With `rights` (the rules of a Role), somebody
 asks who has only those; `hides` lists what they must not be told. The answer is waited for, so a situation has to last.
+`$ago90` is the time 90 s ago. With `later: SECONDS`, the checks run in the test, as in a command, with a clock that is ahead.
 
     - apply: OBJECT or [OBJECTS]           what has no namespace is deleted afterwards
+    - make: [KIND/NAME, CHANGES]           a pod or a workload with the container `app`; see `workload`
+    - container: [pod/NAME, STATUS]        the kubelet's report about `app`; with `init: true`, about the first init container
     - patch: [KIND/NAME, MERGE PATCH]      a NAME with `*` means all that match, and waits for one
     - status: [KIND/NAME, MERGE PATCH]     as a kubelet or another controller would write it
     - event: [KIND/NAME, REASON, MESSAGE]  a warning
@@ -24,7 +27,7 @@ import os
 import re
 import time
 from collections.abc import Iterator
-from contextlib import ExitStack, suppress
+from contextlib import ExitStack, closing, suppress
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -35,7 +38,9 @@ from navarch.machinery.clock import rfc3339, rfc3339_micro
 from navarch.machinery.errors import StatusError
 from navarch.machinery.types import Obj
 from navarch.testing import Cluster
+from navarch.why.explain import explain
 from navarch.why.explanation import Explanation, Question
+from navarch.why.remote import Remote
 
 BY_HAND = "by-hand"
 SECONDS = float(os.environ.get("NAVARCH_TEST_WHY_SECONDS", "20"))
@@ -57,6 +62,31 @@ def _has(whole: Any, part: Any) -> bool:
     if isinstance(part, list):
         return isinstance(whole, list) and all(any(_has(each, wanted) for each in whole) for wanted in part)
     return whole == part
+
+
+def workload(kind: str, name: str, changes: Obj) -> Obj:
+    """Returns a pod or a workload whose pods have the label `app: NAME`.
+
+    `changes` may have `metadata` and `spec` of its own, those of its `pod`'s spec and its `container`, and `hollow` annotations."""
+    container = {"name": "app", "image": "app:1", **changes.get("container", {})}
+    restarts = {"restartPolicy": "Never"} if kind in ("job", "cronjob") else {}
+    notes = {f"navarch.hollow/{key}": str(value) for key, value in changes.get("hollow", {}).items()}
+    template: Obj = {"metadata": {"labels": {"app": name}, "annotations": notes}}
+    template["spec"] = {"containers": [container], **restarts, **changes.get("pod", {})}
+    api_version, called, spec = {
+        "pod": ("v1", "Pod", template["spec"]),
+        "job": ("batch/v1", "Job", {"template": template}),
+        "cronjob": ("batch/v1", "CronJob", {"schedule": "0 0 29 2 *", "jobTemplate": {"spec": {"template": template}}}),
+    }.get(
+        kind,
+        (
+            "apps/v1",
+            kind.capitalize().replace("set", "Set"),
+            {"selector": {"matchLabels": {"app": name}}, "template": template},
+        ),
+    )
+    metadata = {**(template["metadata"] if kind == "pod" else {}), "name": name, **changes.get("metadata", {})}
+    return {"apiVersion": api_version, "kind": called, "metadata": metadata, "spec": spec | changes.get("spec", {})}
 
 
 def keep_node(cluster: Cluster) -> None:
@@ -100,6 +130,28 @@ class Stage:
             elif "namespace" not in made["metadata"]:
                 self.afterwards.callback(self._remove, made["kind"], made["metadata"]["name"])
 
+    def make(self, what: str, changes: Obj | None = None) -> None:
+        kind, _, name = what.partition("/")
+        self.apply(workload(kind, name, changes or {}))
+
+    def container(self, what: str, reported: Obj) -> None:
+        spec = self.find(what)[0]["spec"]
+        own = {key: value for key, value in reported.items() if key not in ("init", "phase")}
+
+        def status_of(container: Obj, more: Obj) -> Obj:
+            usual = {"name": container["name"], "image": container["image"], "imageID": "", "restartCount": 0}
+            return {**usual, "ready": False, "state": {"waiting": {"reason": "PodInitializing"}}, **more}
+
+        init, ready = reported.get("init"), str(own.get("ready", False) and not reported.get("init"))
+        ran = not init and ("lastState" in own or "waiting" not in own["state"])
+        status = {
+            "phase": reported.get("phase", "Running" if ran else "Pending"),
+            "conditions": [{"type": kind, "status": ready} for kind in ("Ready", "ContainersReady")],
+            "initContainerStatuses": [status_of(spec["initContainers"][0], own)] if init else None,
+            "containerStatuses": [status_of(spec["containers"][0], {} if init else own)],
+        }
+        self.status(what, status)
+
     def _remove(self, kind: str, name: str) -> None:
         with suppress(StatusError):
             self.client.delete(kind, name)
@@ -126,14 +178,16 @@ class Stage:
     def wait(self, what: str, part: Obj) -> None:
         self.client.wait(lambda: all(_has(each, part) for each in self.find(what)))
 
-    def ask(self, what: str, user: str = "") -> Explanation:
+    def ask(self, what: str, user: str = "", later: float = 0) -> Explanation:
         obj = self.find(what)[0]
-        path = Question(obj["apiVersion"], obj["kind"], self.namespace, obj["metadata"]["name"]).path
-        if not user:
-            return Explanation.from_json(self.client.raw("GET", path))
-        from navarch.cluster.adminapi import AdminApi
-
-        return Explanation.from_json(AdminApi(yaml.safe_load(self.cluster.kubeconfig_for(user).read_text())).get(path))
+        question = Question(obj["apiVersion"], obj["kind"], self.namespace, obj["metadata"]["name"])
+        if not user and not later:
+            return Explanation.from_json(self.client.raw("GET", question.path))
+        file = self.cluster.kubeconfig_for(user) if user else self.cluster.kubeconfig
+        with closing(Remote(yaml.load(file.read_bytes(), yaml.CSafeLoader), file)) as remote:
+            if later:
+                return explain(question, remote.fetch, time.time() + later)
+            return Explanation.from_json(remote.fetch(question.path))
 
     def grant(self, rules: list[Obj]) -> str:
         """Returns a user who has these rights in the namespace, and no others."""
@@ -143,12 +197,17 @@ class Stage:
         return "asker"
 
 
+def _filled(text: str, namespace: str) -> str:
+    now = time.time()
+    return re.sub(r"\$ago(\d+)", lambda found: rfc3339(now - int(found[1])), text.replace("$ns", namespace))
+
+
 def play(cluster: Cluster, situation: Obj) -> None:
     """Makes a situation, and fails unless `why` comes to say what the table says."""
     keep_node(cluster)
     with ExitStack() as afterwards:
         stage = Stage(cluster, afterwards)
-        situation = json.loads(json.dumps(situation).replace("$ns", stage.namespace))
+        situation = json.loads(_filled(json.dumps(situation), stage.namespace))
         for step in situation.get("steps", ()):
             ((verb, arguments),) = step.items()
             getattr(stage, verb)(*(arguments if isinstance(arguments, list) else [arguments]))
@@ -157,7 +216,7 @@ def play(cluster: Cluster, situation: Obj) -> None:
         result, said = situation.get("result", "failed" if cause else "ok"), list[Explanation]()
 
         def holds() -> bool:
-            said[:] = [found := stage.ask(situation["ask"], user)]
+            said[:] = [found := stage.ask(situation["ask"], user, situation.get("later", 0))]
             more = all(like(str(found), f"*{each}*") for each in situation.get("finds", ()))
             return more and found.result == result and like(found.cause, cause) and like(found.remedy, remedy)
 

@@ -7,26 +7,29 @@ import re
 from collections.abc import Callable, Generator, Sequence
 from contextlib import AbstractContextManager, contextmanager
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import TYPE_CHECKING, Any, TypeVar
 
 import click
 from click.shell_completion import CompletionItem
 
 from navarch.api import releases
 from navarch.cli.parameters import Duration, OwnAddresses
-from navarch.cluster import state
-from navarch.cluster.config import ClusterConfig
 from navarch.cluster.errors import ClusterError
 from navarch.history.config import DEFAULT_MEGABYTES, DEFAULT_SECONDS
 from navarch.machinery.types import Obj
-from navarch.node.config import NodeConfig
 from navarch.node.layout import DEFAULT_NAME, RUN_ROOT, STATE_ROOT, MachineLayout
+
+if TYPE_CHECKING:  # `why` has 100 ms, and reads no cluster's files
+    from navarch.cluster.config import ClusterConfig
+    from navarch.node.config import NodeConfig
 
 _CONTROL = re.compile(r"[\x00-\x08\x0b-\x1f\x7f-\x9f]")
 F = TypeVar("F", bound=Callable[..., Any])
 
 
 def _cluster_names(ctx: click.Context, param: click.Parameter, incomplete: str) -> list[str]:
+    from navarch.cluster import state
+
     roots = ctx.params.get("state_root") or STATE_ROOT, ctx.params.get("run_root") or RUN_ROOT
     try:
         return [place.name for place in state.places(place_of("", *roots)) if place.name.startswith(incomplete)]
@@ -139,6 +142,8 @@ def place_of(name: str, state_root: Path, run_root: Path, number: int = 1) -> Ma
 
 def nodes_here(name: str, state_root: Path, run_root: Path) -> list[NodeConfig]:
     """Returns the nodes that the cluster which is meant has on this machine. Raises ClickException where it has none."""
+    from navarch.cluster import state
+
     place = place_of(name or _meant(place_of("", state_root, run_root)), state_root, run_root)
     if found := state.nodes(place):
         return found
@@ -150,6 +155,8 @@ def nodes_here(name: str, state_root: Path, run_root: Path) -> list[NodeConfig]:
 
 def existing(name: str, state_root: Path, run_root: Path) -> ClusterConfig:
     """Returns the cluster that is meant. Raises ClickException where its control plane is not on this machine."""
+    from navarch.cluster import state
+
     node = nodes_here(name, state_root, run_root)[0]
     if found := state.load(node.layout):
         return found
@@ -160,7 +167,7 @@ def existing(name: str, state_root: Path, run_root: Path) -> ClusterConfig:
 
 def _meant(anywhere: MachineLayout) -> str:
     """Names the cluster that the current context leads to, else the only one, else the default one."""
-    from navarch.cluster import kubeconfig  # lazily: a cluster's processes are told which it is
+    from navarch.cluster import kubeconfig, state  # lazily: a cluster's processes are told which it is
 
     if current := kubeconfig.current(kubeconfig.merged_files()):
         if cluster := current.forked_from:
@@ -173,6 +180,8 @@ def _meant(anywhere: MachineLayout) -> str:
 
 
 def locked(state_root: Path, say: Callable[[str], None]) -> AbstractContextManager[None]:
+    from navarch.cluster import state
+
     return state.locked(state_root, lambda: say("Another `navarch up` or `down` is under way: waiting for it"))
 
 

@@ -28,7 +28,7 @@ SECTIONS = {
         "fork": "Try a change or an upgrade on a copy of a cluster.",
         "upgrade": "Move to a new Navarch or release of Kubernetes, or back.",
         "store": "Check a cluster's store, and look after it.",
-        "why": "Say why a pod is where it is, or what stops a connection.",
+        "why": "Say why something does not work, and what helps.",
         "trace": "Follow a change through every part of the cluster, with times.",
     },
     "Learning": {
@@ -124,7 +124,7 @@ def cli() -> None:
     \b
     navarch up                      a cluster on this machine, in seconds (as root)
     kubectl get pods -A             talk to it with any kubectl: its context is current now
-    navarch why pod NAME            why a pod is where it is, or nowhere
+    navarch why                     what does not work, why, and what helps
     navarch down                    and it is gone, without a trace
 
     \b

@@ -8,10 +8,7 @@ from contextlib import suppress
 
 import click
 
-from navarch.cluster.config import EMBEDDED, OWN_ETCD
 from navarch.host import hostname
-from navarch.node.spec import ClusterSpec
-from navarch.store.etcd.address import SCHEME, EtcdAddress
 
 DNS_NAME = r"[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*"
 
@@ -49,6 +46,9 @@ class ClusterStore(click.ParamType[str]):
     name = "STORE"
 
     def convert(self, value: str, param: click.Parameter | None, ctx: click.Context | None) -> str:
+        from navarch.cluster.config import EMBEDDED, OWN_ETCD
+        from navarch.store.etcd.address import SCHEME, EtcdAddress
+
         if value in (EMBEDDED, OWN_ETCD):
             return value
         if not value.startswith(SCHEME):
@@ -132,6 +132,8 @@ class LoadBalancerPool(click.ParamType[tuple[str, ...]]):
     name = "RANGE,...|off"
 
     def convert(self, value: str, param: click.Parameter | None, ctx: click.Context | None) -> tuple[str, ...]:
+        from navarch.node.spec import ClusterSpec
+
         pool = tuple(text.strip() for text in value.split(",")) if value else ()
         try:
             return ClusterSpec(load_balancer_pool=pool).load_balancer_pool

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-import urllib.error
-from collections.abc import Sequence
+import time
+from collections.abc import Generator, Iterable, Sequence
+from contextlib import closing, contextmanager
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, NamedTuple
 
 import click
 import orjson
@@ -14,90 +15,138 @@ from navarch.cli.common import access, cluster_options, output_option, printable
 
 if TYPE_CHECKING:
     from navarch.machinery.types import Obj
-    from navarch.why.engine import Fetch, Finding
-    from navarch.why.trace import Target
+    from navarch.why.engine import Fetch
+    from navarch.why.explanation import Explanation
 
-POD = ("pod", "pods", "po")
+USAGE = "ask navarch why KIND/NAME, navarch why connection POD SERVICE:PORT, navarch why url URL, or navarch why alone"
+FIRST_WORDS = ("pod", "deployment", "service", "ingress", "job", "node", "connection", "url")
 
 
-def _question(words: Sequence[str], protocol: str) -> tuple[str, Target | None]:
-    """Reads a pod's name as kubectl takes it (`pod NAME`, `pod/NAME`), and the target where a connection is meant."""
-    target = None
-    if len(words) == 3 and words[0] == "connection":
-        from navarch.why.trace import parse_target
+class Asking(NamedTuple):
+    """The cluster that is asked, and how the answer is shown."""
 
+    name: str
+    state_root: Path
+    run_root: Path
+    context: str
+    namespace: str
+    output: str
+
+    def _kubeconfig(self) -> tuple[Obj, Path]:
+        """Returns a kubeconfig with the one context that is meant, which may be any cluster's, and its file."""
+        from navarch.cluster import kubeconfig
+
+        files = kubeconfig.merged_files()
+        known, meant = [each.name for each in kubeconfig.contexts(files)], self.context or files["current-context"]
+        if self.context and meant not in known:
+            raise click.ClickException(f'there is no context "{meant}"; all there are: kubectl config get-contexts')
+        if self.context or (meant in known and not self.name):
+            return kubeconfig.only(files, meant), kubeconfig.user_file()
+        return access(self.name, self.state_root, self.run_root), kubeconfig.user_file()
+
+    @contextmanager
+    def connected(self) -> Generator[tuple[Fetch, str]]:
+        """Yields how to read the API as the context's user, and the namespace. What is refused ends the command."""
+        from navarch.why.engine import Unknown
+        from navarch.why.explanation import NotFound
+        from navarch.why.remote import Remote
+
+        kubeconfig, path = self._kubeconfig()
         try:
-            target = parse_target(words[2], protocol)
+            remote = Remote(kubeconfig, path)
         except ValueError as error:
-            raise click.UsageError(str(error)) from None
-        words = [words[1]] if "/" in words[1] else ["pod", words[1]]
-    kind, _, name = "/".join(words).partition("/")
-    if kind.lower() not in POD or not name or "/" in name:
-        raise click.UsageError(
-            "ask navarch why pod NAME, navarch why connection POD SERVICE:PORT, or navarch why url URL"
-        )
-    return name, target
-
-
-def _kinds(ctx: click.Context, param: click.Parameter, incomplete: str) -> list[str]:
-    return (
-        []
-        if ctx.params.get("words")
-        else [kind for kind in ("pod", "connection", "url") if kind.startswith(incomplete)]
-    )
-
-
-def _reader(kubeconfig: Obj) -> Fetch:
-    """Returns how to read the API as the kubeconfig's user."""
-    from navarch.cluster.adminapi import AdminApi, message_of
-    from navarch.why.engine import Unknown
-
-    try:
-        api = AdminApi(kubeconfig)
-    except ValueError as error:
-        raise click.ClickException(f"context {kubeconfig['current-context']}: {error}") from None
-
-    def fetch(path: str) -> Any:
+            raise click.ClickException(f"context {kubeconfig['current-context']}: {error}") from None
         try:
-            return api.get(path)
-        except urllib.error.HTTPError as error:
-            if error.code == 404:
-                return None
-            raise Unknown(message_of(error)) from None
-        except urllib.error.URLError as error:
-            raise Unknown(f"the API server does not answer ({error.reason}); try: navarch status") from None
-        except OSError as error:
-            raise Unknown(f"no answer to {path}: {error}") from None
+            with closing(remote):
+                yield remote.fetch, self.namespace or kubeconfig["contexts"][0]["context"].get("namespace") or "default"
+        except (Unknown, NotFound) as error:
+            raise click.ClickException(printable(str(error))) from None
 
-    return fetch
+    def show(self, data: Obj, lines: Iterable[str]) -> None:
+        if self.output == "json":
+            click.echo(orjson.dumps(data, option=orjson.OPT_INDENT_2))
+        else:
+            click.echo("\n".join(map(printable, lines)))
 
-
-def _show(title: str, found: Obj, findings: Sequence[Finding], output: str) -> None:
-    from navarch.why import engine
-
-    if output == "json":
-        answer = {**found, "findings": [finding._asdict() for finding in findings]}
-        click.echo(orjson.dumps(answer, option=orjson.OPT_INDENT_2))
-    else:
-        click.echo("\n".join(map(printable, (title, *engine.lines(findings)))))
+    def conclude(self, found: Explanation, question: Obj) -> None:
+        """Shows whether something gets through, and ends with status 1 if not."""
+        self.show({**question, **found.to_json()}, found.lines())
+        if found.result == "failed":
+            raise SystemExit(1)
 
 
-def _url(text: str, method: str, headers: Sequence[str], kubeconfig: Obj, output: str) -> None:
+def _kind_and_name(words: Sequence[str]) -> tuple[str, str]:
+    """Reads an object as kubectl takes it: `KIND NAME` or `KIND/NAME`."""
+    kind, _, name = "/".join(words).partition("/")
+    if not kind or not name or "/" in name:
+        raise click.UsageError(USAGE)
+    return kind, name
+
+
+def _object(asking: Asking, words: Sequence[str]) -> None:
+    from navarch.why.asking import ask
+
+    kind, name = _kind_and_name(words)
+    with asking.connected() as (fetch, namespace):
+        found = ask(kind, name, namespace, fetch)
+    asking.show(found.to_json(), found.lines())
+
+
+def _everything(asking: Asking, everywhere: bool) -> None:
+    from navarch.why.overview import survey
+
+    with asking.connected() as (fetch, namespace):
+        found = survey("" if everywhere else namespace, fetch, time.time())
+    asking.show(found.to_json(), found.lines())
+
+
+def _connection(asking: Asking, words: Sequence[str], protocol: str) -> None:
+    from urllib.parse import quote
+
+    from navarch.client.resources import PODS
+    from navarch.why import connection
+    from navarch.why.asking import not_found
+    from navarch.why.explanation import Explanation
+    from navarch.why.trace import parse_target
+
+    if len(words) != 2:
+        raise click.UsageError(USAGE)
+    kind, name = _kind_and_name([words[0]] if "/" in words[0] else ["pod", words[0]])
+    if kind.lower() not in ("pod", "pods", "po"):
+        raise click.UsageError(USAGE)
+    try:
+        target = parse_target(words[1], protocol)
+    except ValueError as error:
+        raise click.UsageError(str(error)) from None
+    with asking.connected() as (fetch, namespace):
+        if (source := fetch(PODS.path(quote(namespace, safe=""), quote(name, safe="")))) is None:
+            raise not_found(PODS, "Pod", name, namespace, fetch)
+        found = Explanation(f"Pod {namespace}/{name} to {words[1]}", connection.explain(source, target, fetch))
+    asking.conclude(found, {"source": f"{namespace}/{name}", "target": target._asdict()})
+
+
+def _url(asking: Asking, text: str, method: str, headers: Sequence[str]) -> None:
     from navarch.why import url
+    from navarch.why.explanation import Explanation
 
     try:
         question = url.parse(text, method, headers)
     except ValueError as error:
         raise click.UsageError(str(error)) from None
-    findings = url.explain(question, _reader(kubeconfig))
-    _show(f"{question.request.method} {text}", {"url": text}, findings, output)
-    if findings[-1].result == "failed":
-        raise SystemExit(1)
+    with asking.connected() as (fetch, _):
+        found = Explanation(f"{question.request.method} {text}", url.explain(question, fetch))
+    asking.conclude(found, {"url": text})
+
+
+def _first_words(ctx: click.Context, param: click.Parameter, incomplete: str) -> list[str]:
+    return [] if ctx.params.get("words") else [word for word in FIRST_WORDS if word.startswith(incomplete)]
 
 
 @click.command("why")
 @cluster_options
-@click.option("-n", "--namespace", default="", help="The pod's namespace. [default: that of the context]")
+@click.option("--context", default="", help="The kubeconfig's context. [default: the current one]")
+@click.option("-n", "--namespace", default="", help="The namespace. [default: that of the context]")
+@click.option("-A", "--all-namespaces", "everywhere", is_flag=True, help="Look at the whole cluster.")
 @click.option(
     "--protocol",
     type=click.Choice(["TCP", "UDP", "SCTP"], case_sensitive=False),
@@ -108,21 +157,27 @@ def _url(text: str, method: str, headers: Sequence[str], kubeconfig: Obj, output
 @click.option("-X", "--method", default="GET", show_default=True, help="The method of the request for a URL.")
 @click.option("-H", "--header", "headers", multiple=True, help="A header of that request, as 'NAME: VALUE'.")
 @output_option
-@click.argument("words", metavar="pod NAME | connection POD TARGET:PORT | url URL", nargs=-1, shell_complete=_kinds)
+@click.argument(
+    "words", metavar="[KIND/NAME | connection POD TARGET:PORT | url URL]", nargs=-1, shell_complete=_first_words
+)
 def command(
     name: str,
     state_root: Path,
     run_root: Path,
+    context: str,
     namespace: str,
+    everywhere: bool,
     protocol: str,
     method: str,
     headers: Sequence[str],
     output: str,
     words: Sequence[str],
 ) -> None:
-    """Say why a pod is where it is, or nowhere; or what is the first thing that stops a connection or a request.
+    """Say why something does not work: the first cause in one sentence, and the command that helps.
 
     \b
+    navarch why                     # all that is not well in the namespace; -A: in the cluster
+    navarch why deployment/web
     navarch why pod web-0 -n shop
     navarch why connection web-0 db:5432
     navarch why connection web-0 pod/db-0:5432
@@ -132,33 +187,15 @@ def command(
     It asks the cluster of your current context, in that context's namespace and with your rights, as kubectl does.
     The exit status is 1 where something stops the connection or the request.
     """
-    from urllib.parse import quote
-
-    from navarch.client.resources import PODS
-    from navarch.why import engine, pod
-
-    if len(words) == 2 and words[0] == "url":
-        _url(words[1], method, headers, access(name, state_root, run_root), output)
-        return
-    pod_name, target = _question(words, protocol)
-    kubeconfig = access(name, state_root, run_root)
-    namespace = namespace or kubeconfig["contexts"][0]["context"].get("namespace", "default")
-    fetch = _reader(kubeconfig)
-    try:
-        found = fetch((PODS.path if target else pod.path)(quote(namespace, safe=""), quote(pod_name, safe="")))
-    except engine.Unknown as error:
-        raise click.ClickException(printable(str(error))) from None
-    if found is None:
-        where = f"in namespace {namespace}; all there are: kubectl get pods -A"
-        raise click.ClickException(f'pods "{pod_name}" not found {where}')
-    title = f"Pod {namespace}/{pod_name}"
-    if target:
-        from navarch.why import connection
-
-        findings = connection.explain(found, target, fetch)
-        title, found = f"{title} to {words[2]}", {"source": f"{namespace}/{pod_name}", "target": target._asdict()}
-    else:
-        findings = pod.explain(found, fetch)
-    _show(title, found, findings, output)
-    if target and findings[-1].result == "failed":
-        raise SystemExit(1)
+    asking = Asking(name, state_root, run_root, context, namespace, output)
+    if words and everywhere:
+        raise click.UsageError("-A goes with no object; name an object's namespace with -n")
+    match words:
+        case []:
+            _everything(asking, everywhere)
+        case ["connection", *rest]:
+            _connection(asking, rest, protocol)
+        case ["url", text]:
+            _url(asking, text, method, headers)
+        case _:
+            _object(asking, words)

@@ -10,15 +10,17 @@ import logging
 import os
 import pwd
 from pathlib import Path
-from typing import Any, NamedTuple
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 import yaml
 
-from navarch.cluster.config import ClusterConfig
 from navarch.host.files import exclusively, write_atomically, write_if_changed
 from navarch.machinery.authorities import with_renewed
 from navarch.machinery.types import Obj
 from navarch.node.layout import DEFAULT_NAME
+
+if TYPE_CHECKING:
+    from navarch.cluster.config import ClusterConfig
 
 log = logging.getLogger(__name__)
 

@@ -7,11 +7,12 @@ objects are in `default` unless said otherwise. Failures raise `navarch.machiner
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Coroutine, Iterator, Mapping, Sequence
+from collections.abc import Callable, Coroutine, Mapping, Sequence
 from typing import Any, Protocol, TypeVar
 
 import orjson
 
+from navarch.client.discovery import AGGREGATED, ROOTS, served_in
 from navarch.client.http import HttpClient
 from navarch.client.interface import PatchType, Resource
 from navarch.machinery.errors import StatusError
@@ -19,7 +20,6 @@ from navarch.machinery.types import Obj
 from navarch.machinery.yaml_text import parse_documents
 
 T = TypeVar("T")
-AGGREGATED = "application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList"
 RETIRED = {"Kubectl-Command": "kubectl apply"}
 """Retired versions, like a Deployment's extensions/v1beta1, are told to who looks up what a manifest names, as kubectl does."""
 NO_HEADERS: Mapping[str, str] = {}
@@ -124,26 +124,12 @@ class Client:
 
     async def _discover(self, more: Mapping[str, str] = NO_HEADERS) -> dict[str, Resource]:
         found: dict[str, Resource] = {}
-        for path in ("/api", "/apis"):
+        for path in ROOTS:
             answer = await self._http.pool.request("GET", path, self._http.headers(Accept=AGGREGATED, **more))
-            for group in orjson.loads(answer.body)["items"]:
-                for name, resource in _names(group):
-                    found.setdefault(name, resource)
+            for served in served_in(orjson.loads(answer.body)):
+                for name in served.names():
+                    found.setdefault(name, served.resource)
         return found
-
-
-def _names(group: Obj) -> Iterator[tuple[str, Resource]]:
-    """All names of a discovered group's resources, the preferred version's first."""
-    own = group["metadata"].get("name", "")
-    for version in group["versions"]:
-        for entry in version.get("resources") or ():
-            resource = Resource(own, version["version"], entry["resource"], entry["scope"] == "Namespaced")
-            kind = entry.get("responseKind", {}).get("kind", "")
-            for name in {entry["resource"], entry.get("singularResource", ""), kind, *entry.get("shortNames", ())}:
-                if short := name.lower():
-                    yield short, resource
-                    yield f"{short}.{own}", resource
-                    yield f"{short}.{resource.version}.{own}", resource
 
 
 def _namespace(obj: Obj, namespace: str) -> str:

@@ -16,6 +16,7 @@ from navarch.proxy.services import is_ours
 from navarch.why import engine, names, policy
 from navarch.why.engine import Facts, Fetch, Finding, Unknown
 from navarch.why.trace import MAX_DESTINATIONS, Destination, Target, Trace
+from navarch.why.words import some
 
 
 def explain(source: Obj, target: Target, fetch: Fetch) -> list[Finding]:
@@ -229,10 +230,6 @@ def _listens(trace: Trace, end: Destination) -> Finding:
 
 def _within(address: str, ranges: Sequence[str]) -> bool:
     return bool(address) and any(ip_address(address) in ip_network(each, strict=False) for each in ranges)
-
-
-def some(items: Sequence[str]) -> str:
-    return ", ".join(items[:4]) + (f" and {len(items) - 4} more" if len(items) > 4 else "")
 
 
 CHECKS = {

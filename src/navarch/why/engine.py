@@ -22,7 +22,7 @@ T = TypeVar("T")
 
 class Finding(NamedTuple):
     result: Literal["ok", "waiting", "failed", "unknown"]
-    """`waiting` is on its way, and will get there without help."""
+    """`waiting` is not broken: it is on its way, or somebody holds it on purpose."""
     reason: str
     remedy: str = ""
     details: Sequence[str] = ()

@@ -22,7 +22,7 @@ def explain(question: Question, fetch: Fetch, now: float | None = None) -> Expla
     """Raises NotFound, and Unknown where the object itself cannot be read."""
     inquiry = Inquiry(fetch, time.time() if now is None else now)
     resource, obj = engine.settle(lambda: _find(inquiry.facts, question), inquiry.facts, fetch)
-    return Explanation(f"{obj['kind']} {key_of(obj)}", inquiry.findings_of(resource, obj))
+    return Explanation(f"{obj['kind']} {key_of(obj)}", inquiry.findings_of(resource, obj, asked=True))
 
 
 def served_at(facts: Facts, api_version: str) -> dict[str, Resource]:
@@ -56,12 +56,12 @@ class Inquiry:
         self._found: dict[tuple[Resource, Key], Sequence[Finding]] = {}
         self._steps = 0
 
-    def findings_of(self, resource: Resource, obj: Obj) -> Sequence[Finding]:
+    def findings_of(self, resource: Resource, obj: Obj, asked: bool = False) -> Sequence[Finding]:
         key = resource, key_of(obj)
         if key not in self._found and self._steps < MOST_STEPS:
             self._found[key] = ()  # for a check that comes back to this object
             self._steps += 1
-            subject = Subject(self.facts, resource, obj, self._now, self.findings_of)
+            subject = Subject(self.facts, resource, obj, self._now, self.findings_of, asked)
             self._found[key] = list(engine.run(kinds.checks_of(resource), subject, self.facts, self._fetch))
             self._steps -= 1
         return self._found.get(key, ())

@@ -9,11 +9,23 @@ from __future__ import annotations
 
 from importlib import import_module
 
+from navarch.client import resources
 from navarch.client.interface import Resource
 from navarch.why import generic
 from navarch.why.subject import Checks
 
-KINDS: dict[Resource, str] = {}
+KINDS: dict[Resource, str] = {
+    resources.NODES: "node",
+    resources.DEPLOYMENTS: "deployment",
+    resources.REPLICA_SETS: "replicaset",
+    resources.STATEFUL_SETS: "statefulset",
+    resources.DAEMON_SETS: "daemonset",
+    resources.JOBS: "job",
+    resources.CRON_JOBS: "cronjob",
+    resources.PODS: "pod",
+    resources.AUTOSCALERS: "hpa",
+    resources.DISRUPTION_BUDGETS: "disruption_budget",
+}
 """A resource, at the version that the checks read -> its module in `why/`, which is imported when it is first needed."""
 
 

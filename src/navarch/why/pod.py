@@ -1,99 +1,101 @@
-"""`navarch why pod`: why a pod is where it is, or nowhere. All checks run, since one failure often explains another."""
+"""Explains a pod, in the order of its life: volumes, a node, the start, its containers, and its end."""
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator, Sequence
-from typing import Any, NamedTuple
+from contextlib import suppress
+from typing import Any
 
-from navarch.api.objects import condition_of
-from navarch.client.resources import EVENTS, PERSISTENT_VOLUME_CLAIMS, STORAGE_CLASSES
+from navarch.api.objects import condition_of, controller_of, created_at, is_deleting, is_ready, is_terminal, time_of
+from navarch.client.resources import NODES, PERSISTENT_VOLUME_CLAIMS, STORAGE_CLASSES
 from navarch.machinery.trees import get
-from navarch.machinery.types import Obj, key_of
-from navarch.why import engine
-from navarch.why.engine import Facts, Fetch, Finding
+from navarch.machinery.types import Obj
+from navarch.why import container, generic, node
+from navarch.why.container import Container
+from navarch.why.engine import Finding, Unknown
+from navarch.why.subject import Checks, Subject, brief
 
 PREFIX = "/navarch/why/"
-
-
-class Subject(NamedTuple):
-    facts: Facts
-    pod: Obj
-    scheduling: Obj | None
-    owners: Sequence[Obj]
+MOST_ROWS = 40
+"""Of the table of nodes."""
+SCHEDULER_SECONDS = 30
+"""A scheduler that runs has tried a pod within this."""
+START_FAILURES = {
+    "FailedMount": "a volume cannot be mounted",
+    "FailedMapVolume": "a volume cannot be mapped",
+    "FailedAttachVolume": "a volume cannot be attached",
+    "FailedCreatePodSandBox": "its sandbox cannot be made",
+    "NetworkNotReady": "its node has no pod network",
+    "FailedPrepareDynamicResources": "its devices cannot be prepared",
+    "Failed": "its node cannot prepare it",
+}
+"""The reasons of events about a pod whose status says only ContainerCreating."""
+VOLUME_KEY = re.compile(r'volume "([^"]+)".*references non-existent (?:config|secret) key: (\S+)')
 
 
 def path(namespace: str, name: str) -> str:
     return f"{PREFIX}pods/{namespace}/{name}"
 
 
-def explain(answer: Obj, fetch: Fetch) -> list[Finding]:
-    """Returns what is found about a pod, given the control plane's answer at `path`."""
-    subject = Subject(Facts(), answer["pod"], answer["scheduling"], answer["owners"])
-    return list(engine.run(CHECKS, subject, subject.facts, fetch))
+def _memory(pod: Subject) -> Obj:
+    """Returns what `pod_endpoint.py` says; nothing on another Kubernetes, or for who may not ask it."""
+    with suppress(Unknown):
+        if pod.asked or not pod.spec.get("nodeName"):
+            return pod.facts.at(path(pod.namespace, pod.name)) or {}
+    return {}
 
 
-def _node(subject: Subject) -> Iterator[Finding]:
-    reason, *details = _placement(subject.pod, subject.scheduling)
-    result = "ok" if subject.pod["spec"].get("nodeName") else "failed"
-    yield Finding(result, reason, (subject.scheduling or {}).get("change") or "", details)
-
-
-def _placement(pod: Obj, scheduling: Obj | None) -> list[str]:
-    node = pod["spec"].get("nodeName", "")
-    if scheduling is None:
-        return [f"is on node {node}"] if node else ["is on no node", _last_word(pod) or "no scheduler has tried it yet"]
-    decision = scheduling.get("decision")
-    if node:
-        lines = [f"is on node {node}"]
-        if decision and decision["node"] == node:
-            lines.append(
-                f"chosen of {decision['feasible']} fitting nodes ({decision['total']} in all), with the best score"
-            )
-        elif not decision:
-            lines.append("placed before this scheduler started, or by somebody else")
+def _deletion(pod: Subject) -> Iterator[Finding]:
+    if not is_deleting(pod.obj):
+        return
+    overdue = pod.now - time_of(pod.obj["metadata"]["deletionTimestamp"]) > generic.PATIENCE_SECONDS
+    name, force = pod.spec.get("nodeName", ""), pod.kubectl("delete", "--force")
+    if not name or is_terminal(pod.obj) or not pod.obj["metadata"].get("deletionGracePeriodSeconds"):
+        yield from generic.deletion(pod)
+    elif _node_trouble(pod):
+        said = f"pod {pod.name} stays Terminating: its node {name} is not there to say that it has stopped"
+        yield Finding("failed", said, force, ["force it only if the node is off: else the pod may go on running"])
+    elif overdue:
+        said = f"pod {pod.name} stays Terminating: node {name} has not stopped it within its grace period"
+        yield Finding("failed", said, pod.kubectl("describe"))
     else:
-        lines = ["is on no node"]
-        if scheduling["gates"]:
-            lines.append(f"held back by scheduling gates: {', '.join(scheduling['gates'])}")
-        elif waits := scheduling.get("waits"):
-            lines.append(waits)
-        elif decision:
-            lines.append(decision["message"])
-        else:
-            lines.append(_last_word(pod) or f"not tried yet by the scheduler {scheduling['scheduler']}")
-    if group := scheduling.get("group"):
-        counted = f"{group['pods']} pods, {group['scheduled']} of them with a node"
-        lines.append(f"tried together with pod group {group['name']}: {counted}, at least {group['least']} or none")
-    return lines + _table(scheduling["nodes"])
+        grace = pod.obj["metadata"]["deletionGracePeriodSeconds"]
+        said = f"pod {pod.name} is being deleted, and its containers have up to {grace} s to stop"
+        yield Finding("waiting", said, pod.kubectl("wait", "--for=delete"))
 
 
-def _last_word(pod: Obj) -> str:
-    """Returns what a scheduler elsewhere, or one before this, has written on the pod; empty where none has."""
-    return (condition_of(pod.get("status") or {}, "PodScheduled") or {}).get("message", "")
+def _end(pod: Subject) -> Iterator[Finding]:
+    """Finds who ended the pod, where that was not its own containers."""
+    reason, message = pod.status.get("reason", ""), brief(pod.status.get("message"))
+    disruption, on = condition_of(pod.status, "DisruptionTarget") or {}, pod.spec.get("nodeName")
+    if pod.status.get("phase") != "Failed":
+        return
+    if reason == "Evicted":
+        remedy = f"kubectl describe node/{on}" if "node" in message.lower() else pod.kubectl("describe")
+        yield Finding("failed", f"pod {pod.name} was evicted from node {on}: {message}", remedy)
+    elif reason == "DeadlineExceeded":
+        said = f"pod {pod.name} was stopped after its activeDeadlineSeconds of {pod.spec.get('activeDeadlineSeconds')}"
+        yield Finding("failed", said, f"kubectl logs {pod.name} -n {pod.namespace}")
+    elif message.startswith("Pod was rejected"):
+        said = f"node {on} refused pod {pod.name} ({reason}){message.removeprefix('Pod was rejected')}"
+        yield Finding("failed", said, f"kubectl describe node/{on}")
+    elif reason or disruption.get("status") == "True":
+        said = f"({reason or disruption.get('reason')}): {message or brief(disruption.get('message'))}"
+        yield Finding("failed", f"pod {pod.name} was stopped {said}".removesuffix(": "), pod.kubectl("describe"))
 
 
-def _table(rows: Sequence[Sequence[Any]]) -> list[str]:
-    if not rows:
-        return ["there are no nodes"]
-    cells = [[str(cell) for cell in row] for row in rows]
-    widths = [max(len(row[i]) if i < len(row) else 0 for row in cells) for i in range(max(map(len, cells)))]
-    return ["as the nodes look to it now:"] + [
-        "  " + "  ".join(cell.ljust(width) for cell, width in zip(row, widths, strict=False)).rstrip() for row in cells
-    ]
-
-
-def _claims(subject: Subject) -> Iterator[Finding]:
-    spec, namespace = subject.pod["spec"], key_of(subject.pod).namespace
-    for volume in () if spec.get("nodeName") else spec.get("volumes") or ():
-        if not (name := (volume.get("persistentVolumeClaim") or {}).get("claimName")):
+def _claims(pod: Subject) -> Iterator[Finding]:
+    for volume in pod.spec.get("volumes") or () if pod.status.get("phase") == "Pending" else ():
+        if not (name := get(volume, "persistentVolumeClaim", "claimName")):
             continue
-        claim = subject.facts.get(PERSISTENT_VOLUME_CLAIMS, name, namespace)
+        claim = pod.facts.get(PERSISTENT_VOLUME_CLAIMS, name, pod.namespace)
         if claim is None:
-            reason = f"there is no claim {name} in namespace {namespace}"
-            yield Finding("failed", reason, "make a PersistentVolumeClaim of that name")
+            said = f"pod {pod.name} cannot start: there is no claim {name} in namespace {pod.namespace}"
+            yield Finding("failed", said, f"kubectl get pvc -n {pod.namespace}  # make it, or correct claimName")
         elif not claim["spec"].get("volumeName"):
             wanted = claim["spec"].get("storageClassName", "")
-            if wanted and subject.facts.get(STORAGE_CLASSES, wanted) is None:
+            if wanted and pod.facts.get(STORAGE_CLASSES, wanted) is None:
                 yield Finding(
                     "failed",
                     f"claim {name} gets no volume: no PersistentVolume of class {wanted} fits it, "
@@ -102,44 +104,148 @@ def _claims(subject: Subject) -> Iterator[Finding]:
                 )
 
 
-def _containers(subject: Subject) -> Iterator[Finding]:
-    status, (namespace, pod) = subject.pod.get("status") or {}, key_of(subject.pod)
-    events = f"see kubectl describe pod {pod} -n {namespace}"
-    if status.get("reason"):
-        reason = f"{status.get('phase', '')}: {status['reason']}: {status.get('message', '')}"
-        yield Finding("failed", reason.rstrip(": "), events)
-    regular = status.get("containerStatuses") or ()
-    for container in (*(status.get("initContainerStatuses") or ()), *regular):
-        name, states = container["name"], container.get("state") or {}
-        has_run = "terminated" in states or container.get("restartCount")
-        remedy = f"see kubectl logs {pod} -n {namespace} -c {name}" if has_run else events
-        if "running" in states and not container.get("ready") and container in regular:
-            yield Finding("failed", f"container {name} runs, and is not ready", events)
-        for kind, verb in (("waiting", "waits"), ("terminated", "has ended")):
-            if (state := states.get(kind)) and state.get("reason"):
-                reason = f"container {name} {verb}: {state['reason']}: {state.get('message', '')}".rstrip(": ")
-                yield Finding("ok", reason) if state.get("exitCode") == 0 else Finding("failed", reason, remedy)
+def _node(pod: Subject) -> Iterator[Finding]:
+    scheduling: Obj = _memory(pod).get("scheduling") or {}
+    details = _placement(pod, scheduling) if scheduling else []
+    if name := pod.spec.get("nodeName"):
+        yield _node_trouble(pod) or Finding("ok", f"pod {pod.name} is on node {name}", details=details)
+    elif not is_terminal(pod.obj) and not is_deleting(pod.obj):
+        yield _unscheduled(pod, scheduling)._replace(details=details)
 
 
-def _start(subject: Subject) -> Iterator[Finding]:
-    """The status of a pod that waits for a volume or its sandbox says only ContainerCreating; the kubelet's events say more."""
-    pod = subject.pod
-    sandbox = condition_of(pod.get("status") or {}, "PodReadyToStartContainers") or {}
-    lacks_sandbox = get(pod, "status", "phase") == "Pending" and sandbox.get("status") != "True"
-    waits = [get(each, "state", "waiting", "reason") for each in get(pod, "status", "containerStatuses", default=())]
-    if pod["spec"].get("nodeName") and (lacks_sandbox or "ContainerCreating" in waits):
-        selector = f"involvedObject.uid={pod['metadata']['uid']},type=Warning,reason!=FailedScheduling"
-        if events := subject.facts.list(EVENTS, key_of(pod).namespace, fieldSelector=selector):
-            last = max(events, key=lambda event: event.get("lastTimestamp") or "")
-            yield Finding("failed", f"{last['reason']}: {last['message']}")
+def _node_trouble(pod: Subject) -> Finding | None:
+    name = pod.spec["nodeName"]
+    if is_terminal(pod.obj) or (is_ready(pod.obj) and not pod.asked and not is_deleting(pod.obj)):
+        return None
+    with suppress(Unknown):
+        if (found := pod.facts.get(NODES, name)) is not None:
+            return node.not_ready(found)
+        remedy = pod.kubectl("delete", "--force") if controller_of(pod.obj) else "kubectl get nodes"
+        return Finding("failed", f"pod {pod.name} is on node {name}, and there is no such node", remedy)
+    return None
 
 
-def _owners(subject: Subject) -> Iterator[Finding]:
-    for owner in subject.owners:
-        reason = f"{owner['kind']} {owner['name']}: {'; '.join(owner['reasons']) or 'nothing decided yet'}"
-        yield (
-            Finding("failed", f"{reason} (last failure: {owner['error']})") if owner["error"] else Finding("ok", reason)
+def _unscheduled(pod: Subject, scheduling: Obj) -> Finding:
+    watch, scheduler = pod.kubectl("get", "--watch"), pod.spec.get("schedulerName")
+    if gates := [gate["name"] for gate in pod.spec.get("schedulingGates") or ()]:
+        remedy = pod.kubectl("patch", """--type=merge -p '{"spec":{"schedulingGates":null}}'""")
+        return Finding("waiting", f"pod {pod.name} is held back by scheduling gates: {', '.join(gates)}", remedy)
+    if nominated := pod.status.get("nominatedNodeName"):
+        return Finding("waiting", f"pod {pod.name} is on its way to node {nominated}, where room is being made", watch)
+    if waits := scheduling.get("waits"):
+        return Finding("waiting", f"pod {pod.name} is on no node yet: {brief(waits)}", watch)
+    if message := (condition_of(pod.status, "PodScheduled") or {}).get("message"):
+        said = brief(re.split(r" (?:no new claims to deallocate, )?preemption: ", message)[0])
+        remedy = scheduling.get("change") or ("kubectl describe nodes" if "0/" in said else pod.kubectl("describe"))
+        return Finding("failed", f"no node takes pod {pod.name}: {said}", remedy)
+    if pod.now - created_at(pod.obj) < SCHEDULER_SECONDS:
+        return Finding(
+            "waiting", f"pod {pod.name} is on its way: the scheduler {scheduler} has not tried it yet", watch
         )
+    remedy = "navarch status" if scheduler == "default-scheduler" else "start it, or take spec.schedulerName out"
+    return Finding("failed", f"pod {pod.name} is on no node: the scheduler {scheduler} has never tried it", remedy)
 
 
-CHECKS = {"node": _node, "claims": _claims, "start": _start, "containers": _containers, "owners": _owners}
+def _placement(pod: Subject, scheduling: Obj) -> list[str]:
+    """Returns the scheduler's own reasons, node by node."""
+    lines, decision, name = list[str](), scheduling.get("decision"), pod.spec.get("nodeName")
+    if name and decision and decision["node"] == name:
+        lines.append(
+            f"chosen of {decision['feasible']} fitting nodes ({decision['total']} in all), with the best score"
+        )
+    if group := scheduling.get("group"):
+        counted = f"{group['pods']} pods, {group['scheduled']} of them with a node"
+        lines.append(f"tried together with pod group {group['name']}: {counted}, at least {group['least']} or none")
+    return lines + _table(scheduling["nodes"])
+
+
+def _table(rows: Sequence[Sequence[Any]]) -> list[str]:
+    if not rows:
+        return ["there are no nodes"]
+    cells = [[str(cell) for cell in row] for row in rows[:MOST_ROWS]]
+    widths = [max(len(row[i]) if i < len(row) else 0 for row in cells) for i in range(max(map(len, cells)))]
+    return (
+        ["as the nodes look to it now:"]
+        + [
+            "  " + "  ".join(cell.ljust(width) for cell, width in zip(row, widths, strict=False)).rstrip()
+            for row in cells
+        ]
+        + ([f"  and {len(rows) - MOST_ROWS} more"] if len(rows) > MOST_ROWS else [])
+    )
+
+
+def _containers_of(pod: Subject) -> Iterator[Container]:
+    for field, reported in (("initContainers", "initContainerStatuses"), ("containers", "containerStatuses")):
+        statuses = {each["name"]: each for each in pod.status.get(reported) or ()}
+        for spec in pod.spec.get(field) or ():
+            yield Container(pod, spec, statuses.get(spec["name"], {}), field == "initContainers")
+
+
+def _containers(pod: Subject) -> Iterator[Finding]:
+    if is_deleting(pod.obj):  # however they end now, they were told to
+        return
+    found = [container.explain(each) for each in _containers_of(pod)]
+    yield from filter(None, found)
+    stands = any(each and each.result != "ok" for each in found)
+    if None in found and not stands and pod.spec.get("nodeName") and not is_terminal(pod.obj):
+        yield _start(pod)
+
+
+def _start(pod: Subject) -> Finding:
+    """Explains containers that are not made yet. The status says only ContainerCreating; the kubelet's events say more."""
+    who, prepared = f"pod {pod.name}", (condition_of(pod.status, "PodReadyToStartContainers") or {}).get("status")
+    events: Sequence[Obj] = ()
+    with suppress(Unknown):
+        events = () if prepared == "True" and pod.status.get("phase") == "Pending" else pod.warnings()
+    for event in events:
+        message = event.get("message", "")
+        if what := START_FAILURES.get(event.get("reason", "")):
+            otherwise = Finding("failed", f"{who} cannot start: {what}: {brief(message)}", pod.kubectl("describe"))
+            return container.missing_reference(pod, who, _with_source(pod, message)) or otherwise
+    said = f"{who} is on its way: node {pod.spec['nodeName']} is getting its images and making its containers"
+    return Finding("waiting", said, pod.kubectl("get", "--watch"))
+
+
+def _with_source(pod: Subject, message: str) -> str:
+    """Rewords the complaint about a volume's key as that about a variable's key, which names the object."""
+    if found := VOLUME_KEY.search(message):
+        volume: Obj = next((each for each in pod.spec.get("volumes") or () if each["name"] == found[1]), {})
+        for kind, name in (
+            ("ConfigMap", get(volume, "configMap", "name")),
+            ("Secret", get(volume, "secret", "secretName")),
+        ):
+            if name:
+                return f"couldn't find key {found[2]} in {kind} {pod.namespace}/{name}"
+    return message
+
+
+def _readiness(pod: Subject) -> Iterator[Finding]:
+    if pod.status.get("phase") == "Failed":
+        reported = [get(each.status, "state", "terminated", "exitCode") for each in _containers_of(pod)]
+        if not any(reported) and not any(_end(pod)):
+            yield Finding("failed", f"pod {pod.name} has failed, and does not say why", pod.kubectl("describe"))
+    elif (condition_of(pod.status, "ContainersReady") or {}).get("status") == "True" and not is_ready(pod.obj):
+        for kind in (gate["conditionType"] for gate in pod.spec.get("readinessGates") or ()):
+            gate = condition_of(pod.status, kind) or {}
+            if gate.get("status") != "True":
+                said = f"pod {pod.name} is not ready until a controller opens its readiness gate {kind}"
+                said += f": {brief(gate['message'])}" if gate.get("message") else ""
+                yield Finding("waiting", said, pod.kubectl("describe"))
+
+
+def _owners(pod: Subject) -> Iterator[Finding]:
+    """Tells what the pod's controllers decided last. Their failures are not the pod's."""
+    for owner in _memory(pod).get("owners") or ():
+        said = f"{owner['kind']} {owner['name']}: {'; '.join(owner['reasons']) or 'nothing decided yet'}"
+        yield Finding("ok", said, details=[f"last failure: {owner['error']}"] if owner["error"] else [])
+
+
+CHECKS: Checks = {
+    "deletion": _deletion,
+    "end": _end,
+    "claims": _claims,
+    "node": _node,
+    "containers": _containers,
+    "readiness": _readiness,
+    "owners": _owners,
+}

@@ -27,6 +27,8 @@ class Subject:
     now: float
     findings_of: Callable[[Resource, Obj], Sequence[Finding]]
     """Runs the checks of another object. It finds nothing where that leads in a circle."""
+    asked: bool = False
+    """Whether the question is about this very object, which is worth a closer look."""
 
     @property
     def name(self) -> str:
@@ -58,8 +60,8 @@ class Subject:
         return first_cause(self.findings_of(resource, obj))
 
     def follow_pods(self, pods: Iterable[Obj]) -> Finding | None:
-        """Returns the first cause among pods that are not ready. The same pods give the same cause, whoever asks."""
-        unready = sorted((pod for pod in pods if not is_ready(pod)), key=_most_telling)
+        """Returns the first cause among pods that are not ready, or restart. The same pods give the same cause, whoever asks."""
+        unready = sorted((pod for pod in pods if not is_ready(pod) or _restarts(pod)), key=_most_telling)
         return first_cause(found for pod in unready[:MOST_PODS] if (found := self.follow(PODS, pod)))
 
     def warnings(self) -> list[Obj]:
@@ -72,7 +74,11 @@ class Subject:
 Checks = Mapping[str, Callable[[Subject], Iterable[Finding]]]
 
 
-def _most_telling(pod: Obj) -> tuple[bool, bool, str]:
+def _restarts(pod: Obj) -> bool:
+    return any(each.get("restartCount", 0) >= 2 for each in get(pod, "status", "containerStatuses", default=()))
+
+
+def _most_telling(pod: Obj) -> tuple[bool, bool, bool, str]:
     """Sorts pods that have met with something before those that only start."""
     states = (
         *get(pod, "status", "initContainerStatuses", default=()),
@@ -80,7 +86,7 @@ def _most_telling(pod: Obj) -> tuple[bool, bool, str]:
     )
     usual = (None, "ContainerCreating", "PodInitializing")
     troubled = any(each.get("restartCount") or get(each, "state", "waiting", "reason") not in usual for each in states)
-    return is_deleting(pod), not troubled, key_of(pod).name
+    return is_deleting(pod), is_ready(pod), not troubled, key_of(pod).name
 
 
 def last_seen(event: Obj) -> str:

@@ -7,8 +7,7 @@ from tests.support.objects import deployment
 
 from navarch.api import objects
 from navarch.apiserver.server import ApiServer
-from navarch.client.resources import DEPLOYMENTS
-from navarch.controllers.autoscaling.decision import AUTOSCALERS
+from navarch.client.resources import AUTOSCALERS, DEPLOYMENTS
 from navarch.machinery.types import GroupResource, Obj
 
 NS = "default"

@@ -8,8 +8,7 @@ from tests.support.hollow import cluster, until
 
 from navarch.apiserver.server import ApiServer
 from navarch.client.interface import Resource
-from navarch.client.resources import DISRUPTION_BUDGETS, PODS, RESOURCE_QUOTAS
-from navarch.controllers.autoscaling.decision import AUTOSCALERS
+from navarch.client.resources import AUTOSCALERS, DISRUPTION_BUDGETS, PODS, RESOURCE_QUOTAS
 from navarch.machinery.types import GroupResource, Obj
 
 NS = "default"

@@ -6,8 +6,7 @@ import pytest
 from tests.support.hollow import cluster, until
 from tests.support.objects import deployment
 
-from navarch.client.resources import CONFIG_MAPS, DEPLOYMENTS, RESOURCE_QUOTAS
-from navarch.controllers.autoscaling.decision import AUTOSCALERS
+from navarch.client.resources import AUTOSCALERS, CONFIG_MAPS, DEPLOYMENTS, RESOURCE_QUOTAS
 from navarch.machinery.errors import StatusError
 from navarch.machinery.types import GroupResource
 

@@ -43,10 +43,10 @@ def test_lists_of_commands_have_whole_sentences(path: tuple[str, ...]) -> None:
         ("certificate revoke admin", "--user USER"),
         ("upgrade plan 1.37", "--kubernetes-version RELEASE"),
         ("history -A a b c", "name one object"),
-        ("why", "navarch why pod NAME"),
-        ("why pod", "navarch why pod NAME"),
-        ("why deployment web", "navarch why pod NAME"),
-        ("why deployment/web", "navarch why pod NAME"),
+        ("why pod", "navarch why KIND/NAME"),
+        ("why pod a b", "navarch why KIND/NAME"),
+        ("why connection web", "navarch why connection POD SERVICE:PORT"),
+        ("why pod/a -A", "-A goes with no object"),
     ],
 )
 def test_the_remedy_is_named(typed: str, remedy: str) -> None:

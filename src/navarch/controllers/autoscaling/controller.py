@@ -9,9 +9,8 @@ from functools import lru_cache
 
 from navarch.api import objects, releases
 from navarch.client.interface import Client
-from navarch.client.resources import PODS
+from navarch.client.resources import AUTOSCALERS, PODS
 from navarch.controllers.autoscaling.decision import (
-    AUTOSCALERS,
     Observed,
     Target,
     comes_back,

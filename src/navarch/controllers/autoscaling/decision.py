@@ -12,6 +12,7 @@ from typing import NamedTuple
 from navarch.api import objects
 from navarch.api.autoscaling.rules import SOURCES
 from navarch.client.interface import Resource
+from navarch.client.resources import AUTOSCALERS
 from navarch.controllers import writes
 from navarch.controllers.autoscaling import calculator as calc
 from navarch.controllers.autoscaling.calculator import CannotTell, Proposal, Tolerances
@@ -23,7 +24,6 @@ from navarch.machinery.clock import rfc3339
 from navarch.machinery.quantity import NANO, Quantity
 from navarch.machinery.types import Key, Obj, key_of
 
-AUTOSCALERS = Resource("autoscaling", "v2", "horizontalpodautoscalers")
 SYNC_SECONDS = 15.0
 SCALED_TO_ZERO = "ScaledToZero"
 REASONS = {

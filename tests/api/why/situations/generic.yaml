@@ -23,3 +23,147 @@
   ask: ship/argo
   finds: [unknown*events is forbidden]
   hides: [Mutiny]
+
+- name: a custom resource that is ready
+  steps:
+    - *ships
+    - *argo
+    - status: [ship/argo, {conditions: [{type: Ready, status: "True"}]}]
+  ask: ship/argo
+  finds: ['Ship argo is Ready']
+
+- name: a custom resource without a status
+  steps:
+    - *ships
+    - *argo
+  ask: ship/argo
+  finds: ['all is well']
+
+- name: the condition that says more comes before Ready
+  steps:
+    - *ships
+    - *argo
+    - status: [ship/argo, {conditions: [{type: Ready, status: "False"}, {type: SailsReady, status: "False", message: torn}]}]
+  ask: ship/argo
+  cause: 'Ship argo is not SailsReady: torn.'
+  remedy: kubectl describe ship/argo -n $ns
+
+- name: a condition that should be false
+  steps:
+    - *ships
+    - *argo
+    - status: [ship/argo, {conditions: [{type: Degraded, status: "True", reason: OneMast}]}]
+  ask: ship/argo
+  cause: 'Ship argo reports Degraded: OneMast.'
+  remedy: kubectl describe ship/argo -n $ns
+
+- name: conditions that are false, as they should be
+  steps:
+    - *ships
+    - *argo
+    - status: [ship/argo, {conditions: [{type: Degraded, status: "False"}, {type: Reconciling, status: "False"}]}]
+  ask: ship/argo
+  finds: ['all is well']
+
+- name: a custom resource that is being made
+  steps:
+    - *ships
+    - *argo
+    - status: [ship/argo, {conditions: [{type: Ready, status: "False", reason: Creating}]}]
+  ask: ship/argo
+  result: waiting
+  cause: 'Ship argo is not Ready yet: Creating.'
+  remedy: kubectl get ship/argo -n $ns --watch
+
+- name: a condition that is unknown
+  steps:
+    - *ships
+    - *argo
+    - status: [ship/argo, {conditions: [{type: Ready, status: Unknown}]}]
+  ask: ship/argo
+  result: waiting
+  cause: Ship argo is not Ready yet.
+  remedy: kubectl get ship/argo -n $ns --watch
+
+- name: a phase of failure
+  steps:
+    - *ships
+    - *argo
+    - status: [ship/argo, {phase: Failed, message: it sank}]
+  ask: ship/argo
+  cause: 'Ship argo is in phase Failed: it sank.'
+  remedy: kubectl describe ship/argo -n $ns
+
+- name: a phase of waiting
+  steps:
+    - *ships
+    - *argo
+    - status: [ship/argo, {phase: Pending}]
+  ask: ship/argo
+  result: waiting
+  cause: Ship argo is in phase Pending.
+  remedy: kubectl get ship/argo -n $ns --watch
+
+- name: a change that its controller has not seen
+  steps:
+    - *ships
+    - *argo
+    - status: [ship/argo, {observedGeneration: 1}]
+    - patch: [ship/argo, {spec: {oars: 2}}]
+  ask: ship/argo
+  result: waiting
+  cause: Ship argo was changed, and its controller has not caught up yet.
+  remedy: kubectl get ship/argo -n $ns --watch
+
+- name: a warning
+  steps:
+    - *ships
+    - *argo
+    - event: [ship/argo, Mutiny, the crew is gone]
+  ask: ship/argo
+  cause: 'Ship argo has a warning: Mutiny: the crew is gone.'
+  remedy: kubectl describe ship/argo -n $ns
+
+- name: an old warning
+  steps:
+    - *ships
+    - *argo
+    - event: [ship/argo, Mutiny, the crew is gone]
+  ask: ship/argo
+  later: 3000
+  hides: [Mutiny]
+
+- name: a warning of what is ready now
+  steps:
+    - *ships
+    - *argo
+    - status: [ship/argo, {conditions: [{type: Ready, status: "True"}]}]
+    - event: [ship/argo, Mutiny, the crew is gone]
+  ask: ship/argo
+  finds: ['Mutiny']
+
+- name: a status of any shape
+  steps:
+    - *ships
+    - *argo
+    - status: [ship/argo, {conditions: [7, {type: [a]}, {status: {}}], phase: {a: b}, observedGeneration: x}]
+  ask: ship/argo
+  finds: ['all is well']
+
+- name: a finalizer at work
+  steps:
+    - apply: {apiVersion: v1, kind: ConfigMap, metadata: {name: kept, finalizers: [example.com/keep]}}
+    - delete: configmap/kept
+  ask: configmap/kept
+  result: waiting
+  cause: ConfigMap kept is being deleted, and waits for its finalizer example.com/keep.
+  remedy: kubectl wait configmap/kept -n $ns --for=delete
+
+- name: a finalizer that nobody removes
+  steps:
+    - apply: {apiVersion: v1, kind: ConfigMap, metadata: {name: kept, finalizers: [example.com/keep]}}
+    - delete: configmap/kept
+  ask: configmap/kept
+  later: 300
+  cause: ConfigMap kept was deleted, but stays until a controller removes its finalizer example.com/keep.
+  remedy: kubectl patch configmap/kept -n $ns --type=json -p *finalizers/0*

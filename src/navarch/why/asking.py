@@ -1,0 +1,73 @@
+"""Turns what somebody typed, such as `deploy/web`, into a question, and gets its answer from any cluster."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from contextlib import suppress
+from difflib import get_close_matches
+from urllib.parse import quote
+
+from navarch.client.discovery import ROOTS, Served, served_in
+from navarch.client.interface import Resource
+from navarch.machinery.trees import get
+from navarch.machinery.types import key_of
+from navarch.why.engine import Fetch, Unknown
+from navarch.why.explanation import Explanation, NotFound, Question
+
+MOST_NAMES = 500
+"""So many objects are compared with a name that is not there."""
+
+
+def discover(fetch: Fetch) -> Iterator[Served]:
+    """Yields all resources, those of the core first. Raises Unknown."""
+    for root in ROOTS:
+        yield from served_in(fetch(root) or {})
+
+
+def resolve(word: str, fetch: Fetch) -> Served:
+    """Returns the resource that kubectl would take a word for. Raises NotFound and Unknown."""
+    known: list[str] = []
+    for served in discover(fetch):
+        if word.lower() in served.names():
+            return served
+        known += served.short_names
+    meant = nearest(word.lower(), known)
+    hint = f"did you mean {meant}?" if meant else "all there are: kubectl api-resources"
+    raise NotFound(f'the server has no resource type "{word}"; {hint}')
+
+
+def ask(word: str, name: str, namespace: str, fetch: Fetch) -> Explanation:
+    """Asks the server, and runs the checks here where it does not explain. Raises NotFound and Unknown."""
+    served = resolve(word, fetch)
+    question = Question(served.resource.api_version, served.kind, namespace, name)
+    with suppress(Unknown):
+        if get(answer := fetch(question.path), "findings") is not None:
+            return Explanation.from_json(answer)
+    from navarch.why.explain import explain
+
+    try:
+        return explain(question, fetch)
+    except NotFound:
+        raise not_found(served.resource, served.kind, name, namespace, fetch) from None
+
+
+def not_found(resource: Resource, kind: str, name: str, namespace: str, fetch: Fetch) -> NotFound:
+    """Says that an object is not there, and which may have been meant."""
+    where = f" in namespace {namespace}" if resource.namespaced else ""
+    said = f'{resource.plural} "{name}" not found{where}'
+    with suppress(Unknown):
+        if resource.namespaced:
+            selector = quote(f"metadata.name={name}", safe="")
+            for other in get(fetch(f"{resource.path()}?fieldSelector={selector}&limit=1"), "items", default=()):
+                return NotFound(f"{said}; did you mean {kind.lower()}/{name} -n {key_of(other).namespace}?")
+    with suppress(Unknown):
+        listed = fetch(f"{resource.path(quote(namespace, safe=''))}?limit={MOST_NAMES}")
+        if meant := nearest(name, (key_of(each).name for each in get(listed, "items", default=()))):
+            return NotFound(f"{said}; did you mean {kind.lower()}/{meant}?")
+    return NotFound(f"{said}; all there are: kubectl get {resource.plural}{' -A' if resource.namespaced else ''}")
+
+
+def nearest(word: str, known: Iterable[str]) -> str:
+    """Returns the name that a word most resembles or begins; empty where there is none."""
+    names = sorted(set(known) - {word})
+    return next(iter(get_close_matches(word, names, 1, 0.65) or [n for n in names if n.startswith(f"{word}-")]), "")

@@ -1,0 +1,57 @@
+"""Explains a PodDisruptionBudget: why it lets no pod be evicted, which is what holds up a drain."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from navarch.api.objects import condition_of, is_active, labels_of, selects
+from navarch.client.resources import DISRUPTION_BUDGETS
+from navarch.machinery.types import key_of
+from navarch.why import workloads
+from navarch.why.engine import Finding
+from navarch.why.subject import Checks, Subject, brief
+from navarch.why.words import counted
+
+
+def _pods(budget: Subject) -> Iterator[Finding]:
+    who, selector = f"budget {budget.name}", budget.spec.get("selector")
+    if selector is None:
+        yield Finding("failed", f"{who} protects nothing: it has no selector", budget.kubectl("edit", " # selector"))
+    elif not (pods := workloads.selected(budget)):
+        labels = workloads.selector_text(selector)
+        said = f"{who} protects nothing: " + (f"no pod has the labels {labels}" if labels else "there are no pods")
+        yield Finding("failed", said, f"kubectl get pods -n {budget.namespace} --show-labels")
+    else:
+        for other in budget.facts.list(DISRUPTION_BUDGETS, budget.namespace):
+            names = sorted((budget.name, key_of(other).name))
+            if names[0] != names[1] and any(selects(other["spec"].get("selector"), labels_of(pod)) for pod in pods):
+                said = f"budgets {' and '.join(names)} have the same pods, and a pod with two cannot be evicted"
+                yield Finding("failed", said, f"kubectl delete poddisruptionbudget/{names[1]} -n {budget.namespace}")
+
+
+def _evictions(budget: Subject) -> Iterator[Finding]:
+    who, status = f"budget {budget.name}", budget.status
+    condition, expected = condition_of(status, "DisruptionAllowed") or {}, status.get("expectedPods", 0)
+    if condition.get("reason") == "SyncFailed":
+        yield Finding(
+            "failed", f"{who} cannot count its pods: {brief(condition.get('message'))}", budget.kubectl("describe")
+        )
+    elif status.get("observedGeneration", 0) < budget.obj["metadata"].get("generation", 0):
+        yield Finding("waiting", f"{who} is on its way: its pods are not counted yet", budget.kubectl("get", "--watch"))
+    elif allowed := status.get("disruptionsAllowed"):
+        yield Finding("ok", f"{who} allows {counted(allowed, 'eviction')} now")
+    elif expected and status.get("desiredHealthy", 0) >= expected:
+        field = "minAvailable" if "minAvailable" in budget.spec else "maxUnavailable"
+        said = f"{who} lets no pod be evicted, so a drain never ends: its {field} is {budget.spec.get(field)}"
+        remedy = budget.kubectl("patch", """-p '{"spec":{"minAvailable":null,"maxUnavailable":1}}'""")
+        yield Finding("failed", f"{said}, with {counted(expected, 'pod')}", remedy)
+    elif expected:
+        said = f"{who} lets no pod be evicted until more are ready: {status.get('currentHealthy', 0)} of {expected} are"
+        yield Finding("waiting", said, budget.kubectl("get", "--watch"))
+        yield from workloads.failing(budget, [pod for pod in workloads.selected(budget) if is_active(pod)])
+    elif budget.spec.get("selector") is not None and workloads.selected(budget):
+        said = f"{who} lets no pod be evicted: its pods have no controller that says how many there should be"
+        yield Finding("failed", said, budget.kubectl("edit", " # give minAvailable as a number"))
+
+
+CHECKS: Checks = {"pods": _pods, "evictions": _evictions}

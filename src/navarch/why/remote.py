@@ -1,0 +1,91 @@
+"""Reads an API server from a command, as a kubeconfig's user, over one connection that is kept."""
+
+from __future__ import annotations
+
+import base64
+import http.client
+import os
+import ssl
+from pathlib import Path
+from typing import Any
+from urllib.parse import urlsplit
+
+import orjson
+
+from navarch.client import kubeconfig
+from navarch.client.discovery import AGGREGATED, ROOTS
+from navarch.machinery.types import Obj
+from navarch.why.engine import Unknown, decoded
+
+SECONDS = 6.0
+PLUGIN_SECONDS = 120.0
+MOST_FETCHES = 2000
+
+
+class Remote:
+    def __init__(self, access: Obj, path: Path) -> None:
+        """`access` is a kubeconfig with one context, from the file at `path`. Raises ValueError and OSError."""
+        cluster: Obj = access["clusters"][0]["cluster"]
+        user: Obj = (access["users"][0].get("user") if access["users"] else None) or {}
+        user = user | _from_plugin(user["exec"], path) if user.get("exec") else user
+        url = urlsplit(cluster.get("server", ""))
+        if not url.hostname:
+            raise ValueError("it names no server")
+        self._root, self._fetches = url.path.rstrip("/"), MOST_FETCHES
+        self._headers = {"User-Agent": "navarch"}
+        if token := user.get("token") or (user.get("tokenFile") and (path.parent / user["tokenFile"]).read_text()):
+            self._headers["Authorization"] = f"Bearer {token.strip()}"
+        self._connection = (
+            http.client.HTTPSConnection(url.hostname, url.port, timeout=SECONDS, context=_tls(cluster, user, path))
+            if url.scheme == "https"
+            else http.client.HTTPConnection(url.hostname, url.port, timeout=SECONDS)
+        )
+
+    def fetch(self, path: str) -> Any:
+        """Implements `Fetch`."""
+        if self._fetches <= 0:
+            raise Unknown("there is more to look at than one answer has room for")
+        self._fetches -= 1
+        accept = f"{AGGREGATED}, application/json" if path in ROOTS else "application/json, */*"
+        try:
+            self._connection.request("GET", self._root + path, headers={**self._headers, "Accept": accept})
+            answer = self._connection.getresponse()
+            return decoded(answer.status, answer.getheader("Content-Type", ""), answer.read())
+        except (OSError, http.client.HTTPException) as error:
+            self._connection.close()
+            raise Unknown(f"the API server does not answer ({error}); try: navarch status") from None
+
+    def close(self) -> None:
+        self._connection.close()
+
+
+def _from_plugin(plugin: Obj, path: Path) -> Obj:
+    """Runs a credential plugin, and returns what it gives as the fields of a kubeconfig's user."""
+    import subprocess
+
+    asked = {"apiVersion": plugin.get("apiVersion"), "kind": "ExecCredential", "spec": {"interactive": False}}
+    env = {each["name"]: each["value"] for each in plugin.get("env") or ()}
+    env = {**os.environ, **env, "KUBERNETES_EXEC_INFO": orjson.dumps(asked).decode()}
+    program = str(path.parent / plugin["command"]) if "/" in plugin["command"] else plugin["command"]
+    try:
+        words = [program, *(plugin.get("args") or ())]
+        done = subprocess.run(words, env=env, stdout=subprocess.PIPE, timeout=PLUGIN_SECONDS, check=True)
+    except subprocess.SubprocessError:
+        raise ValueError(f"its plugin {plugin['command']} gives no credentials") from None
+    status: Obj = orjson.loads(done.stdout).get("status") or {}
+    pair = {"client-certificate-data": "clientCertificateData", "client-key-data": "clientKeyData"}
+    given = {field: base64.b64encode(status[key].encode()).decode() for field, key in pair.items() if key in status}
+    return {**given, "token": status.get("token")}
+
+
+def _tls(cluster: Obj, user: Obj, path: Path) -> ssl.SSLContext:
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    if cluster.get("insecure-skip-tls-verify"):
+        context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+    elif authority := kubeconfig.material(cluster, "certificate-authority", path):
+        context.load_verify_locations(cadata=authority.decode())
+    else:
+        context.load_default_certs()
+    if identity := kubeconfig.identity(user, path):
+        identity.load_into(context)
+    return context
