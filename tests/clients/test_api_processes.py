@@ -91,6 +91,8 @@ def test_both_tell_what_only_the_first_knows(two: Processes) -> None:
         return all(words in two.kubectl("get", "--raw", path, check=False) for _ in range(2))
 
     wait_for("the scheduler's reasons", lambda: both_say('"scheduling":{', "/navarch/why/pods/default/lost"), 60)
+    explained = "/navarch/explain?apiVersion=v1&kind=Pod&name=lost"
+    wait_for("the explanation", lambda: both_say("No node takes pod lost", explained), 60)
     assert both_say("lost", "/navarch/history/changes")
     wait_for("its health", lambda: both_say('"True"', "/api/v1/componentstatuses/scheduler"), 60)
     wait_for("the node's use", lambda: both_say("hollow-0", "/apis/metrics.k8s.io/v1beta1/nodes"), 60)

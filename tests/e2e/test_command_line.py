@@ -19,8 +19,8 @@ from tests.support.ports import free_port
 ORDINARY = """
 import encodings.idna, importlib, os, sys
 from navarch.cli import main
-from navarch.cluster import adminapi, kubeconfig, lifecycle, pki, preflight
-from navarch.why import pod
+from navarch.cluster import adminapi, kubeconfig, lifecycle, pki, preflight, state
+from navarch.why import asking, explain, pod, remote
 for name in main.COMMANDS:
     importlib.import_module("navarch.cli." + name.replace("-", "_"))
 os.setgid(65534)

@@ -15,7 +15,7 @@ from tests.support.pods import FOREVER, SAYS, Run, container, events, phase, pod
 
 
 def test_a_failing_container_is_restarted_later_and_later(cluster: Cluster, namespace: str, run: Run) -> None:
-    read = run(pod("crash", container(f"echo bye > {SAYS}; exit 3")))
+    read = run(pod("crash", container(f"echo first; echo no database; echo bye > {SAYS}; exit 3")))
     found = wait_for("a back-off", lambda: waiting(p := read()) == "CrashLoopBackOff" and p, 30)
     ended = status(found)["lastState"]["terminated"]
     assert (ended["exitCode"], ended["reason"], ended["message"]) == (3, "Error", "bye\n")
@@ -23,6 +23,8 @@ def test_a_failing_container_is_restarted_later_and_later(cluster: Cluster, name
     assert "back-off 10s restarting failed container=c" in status(found)["state"]["waiting"]["message"]
     assert found["status"]["phase"] == "Running"
     assert any("Back-off restarting failed container c" in text for text in events(cluster, namespace, "BackOff"))
+    cause = 'Container c of pod crash keeps crashing with exit code 3; its last line is "no database".\n'
+    wait_for("its last line", lambda: cluster.navarch("why", "pod/crash", "-n", namespace).stdout.startswith(cause))
 
 
 @pytest.mark.parametrize(

@@ -70,7 +70,7 @@ class Explanation(NamedTuple):
             f"{self.title}: nothing is wrong in what can be seen." if unseen else f"{self.title}: all is well."
         )
         if self.remedy:
-            yield f"  {self.remedy}"
+            yield f"  remedy: {self.remedy}"
         if self.findings:
             yield from ("", self.title)
             shown = (each._replace(remedy="") if each.remedy == self.remedy else each for each in self.findings)

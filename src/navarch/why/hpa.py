@@ -8,8 +8,8 @@ from dataclasses import replace
 
 from navarch.api.objects import condition_of, is_active, time_of
 from navarch.machinery.trees import get
-from navarch.why import workloads
 from navarch.machinery.types import Obj
+from navarch.why import workloads
 from navarch.why.engine import Finding
 from navarch.why.explain import served_at
 from navarch.why.subject import Checks, Subject, brief
@@ -36,15 +36,17 @@ def _target(hpa: Subject) -> Iterator[Finding]:
         yield Finding(
             "failed", f"{said}: there is no {kind} {name}", f"kubectl get {resource.plural} -n {hpa.namespace}"
         )
-    else:
-        if (found := hpa.follow(resource, target)) and found.result == "failed":
-            yield found
-        if resource.group == "apps":
-            yield from _requests(hpa, replace(hpa, obj=target))
+    elif (found := hpa.follow(resource, target)) and found.result == "failed":
+        yield found
 
 
-def _requests(hpa: Subject, target: Subject) -> Iterator[Finding]:
+def _requests(hpa: Subject) -> Iterator[Finding]:
     """Finds a missing request before the controller does, which waits for metrics first. Pods tell, since they have defaults."""
+    reference: Obj = hpa.spec["scaleTargetRef"]
+    resource = served_at(hpa.facts, "apps/v1").get(reference["kind"])
+    if not (found := resource and hpa.facts.get(resource, reference["name"], hpa.namespace)):
+        return
+    target = replace(hpa, obj=found)
     metrics = (each.get("resource") or {} for each in hpa.spec.get("metrics") or ())
     for name in (each["name"] for each in metrics if get(each, "target", "averageUtilization")):
         for pod in filter(is_active, workloads.selected(target)):
@@ -56,8 +58,12 @@ def _requests(hpa: Subject, target: Subject) -> Iterator[Finding]:
 
 def _no_request(hpa: Subject, resource: str, container: str | None) -> Finding:
     which, only = (f"container {container}", f" -c {container}") if container else ("a container", "")
-    remedy = f"kubectl set resources {_named(hpa)}{only} --requests={resource}={'100m' if resource == 'cpu' else '128Mi'}"
-    return Finding("failed", f"autoscaler {hpa.name} cannot work out a percentage: {which} requests no {resource}", remedy)
+    remedy = (
+        f"kubectl set resources {_named(hpa)}{only} --requests={resource}={'100m' if resource == 'cpu' else '128Mi'}"
+    )
+    return Finding(
+        "failed", f"autoscaler {hpa.name} cannot work out a percentage: {which} requests no {resource}", remedy
+    )
 
 
 def _scaling(hpa: Subject) -> Iterator[Finding]:
@@ -103,4 +109,4 @@ def _bounds(hpa: Subject) -> Iterator[Finding]:
         yield Finding("failed", f"autoscaler {hpa.name} wants more pods than its maxReplicas of {most}", remedy)
 
 
-CHECKS: Checks = {"target": _target, "scaling": _scaling, "bounds": _bounds}
+CHECKS: Checks = {"target": _target, "scaling": _scaling, "requests": _requests, "bounds": _bounds}

@@ -45,7 +45,8 @@ class Overview(NamedTuple):
     def lines(self) -> Iterator[str]:
         for each in self.troubles:
             yield f"{'FAILED' if each.result == 'failed' else each.result:<7}  {each.cause}"
-            yield from (f"{'':9}{text}" for text in (each.remedy, f"concerns: {some(each.objects)}") if text)
+            more = {"remedy": each.remedy, "concerns": some(each.objects)}
+            yield from (f"{'':9}{label}: {text}" for label, text in more.items() if text)
             yield ""
         failed = sum(each.result == "failed" for each in self.troubles)
         said = f"{counted(failed, 'thing')} to mend" if failed else "Nothing is broken"

@@ -92,6 +92,8 @@ class InProcessClient:
         registry = await self._registry("get", resource, namespace, name, subresource)
         if subresource and (virtual := self._virtual(registry, subresource)):
             return await virtual.get(self._call(registry, namespace, name, subresource))
+        if subresource == "scale":
+            raise errors.path_not_found()
         return registry.get(namespace, name).obj
 
     async def list(
