@@ -10,6 +10,9 @@
     - make: [deployment/web, {container: {resources: {requests: {cpu: 100m}}}}]
     - *up
     - apply: {<<: *hpa, spec: {<<: *scales}}
+    # The controller says the same after the next round of metrics, which a test does not wait for.
+    - wait: [hpa/web, {status: {conditions: [{type: ScalingActive}]}}]
+    - status: [hpa/web, {desiredReplicas: 1, conditions: [{type: AbleToScale, status: "True"}, {type: ScalingActive, status: "True"}]}]
   ask: hpa/web
   finds: ['wants 1 of at most 2']
 
@@ -105,7 +108,9 @@
   steps:
     - make: deployment/web
     - *up
-    - apply: [{<<: *hpa, metadata: {name: first}, spec: *scales}, {<<: *hpa, spec: *scales}]
+    - apply: {<<: *hpa, metadata: {name: first}, spec: *scales}
+    - wait: [hpa/first, {status: {conditions: [{type: ScalingActive}]}}]
+    - apply: {<<: *hpa, spec: *scales}
   ask: hpa/web
   cause: 'Autoscaler web does not scale: another autoscaler has the same pods.'
   remedy: kubectl get hpa -n $ns

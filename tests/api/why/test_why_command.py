@@ -1,0 +1,194 @@
+"""`navarch why` as people type it, and the endpoint behind it, on a cluster without containers."""
+
+from __future__ import annotations
+
+import json
+import subprocess
+import sys
+from collections.abc import Iterator
+from contextlib import closing
+from pathlib import Path
+from typing import Any
+
+import pytest
+import yaml
+from click.testing import CliRunner
+from tests.support.situations import workload
+
+from navarch.cli.why import command
+from navarch.machinery.errors import StatusError
+from navarch.testing import Cluster
+from navarch.why import endpoint
+from navarch.why.asking import ask
+from navarch.why.engine import Unknown
+from navarch.why.explanation import Question
+from navarch.why.remote import Remote
+
+CAUSE = "Deployment web cannot make its pods: there is no service account robot."
+REMEDY = "kubectl create serviceaccount robot -n default"
+WEB = Question("apps/v1", "Deployment", "default", "web").path
+OTHERS = """
+apiVersion: autoscaling/v2
+kind: HorizontalPodAutoscaler
+metadata: {name: web}
+spec: {maxReplicas: 2, scaleTargetRef: {apiVersion: apps/v1, kind: Deployment, name: web}}
+---
+apiVersion: v1
+kind: Namespace
+metadata: {name: other}
+---
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata: {name: ships.example.com}
+spec:
+  group: example.com
+  scope: Namespaced
+  names: {kind: Ship, plural: ships, shortNames: [sh]}
+  versions:
+    - {name: v1, served: true, storage: true, schema: {openAPIV3Schema: {type: object, x-kubernetes-preserve-unknown-fields: true}}}
+"""
+SHIP = "{apiVersion: example.com/v1, kind: Ship, metadata: {name: argo}, status: {phase: Failed}}"
+
+
+@pytest.fixture(scope="module")
+def shop() -> Iterator[Cluster]:
+    with Cluster(nodes=1) as cluster:
+        client = cluster.client
+        client.apply(OTHERS)
+        client.apply(workload("deployment", "web", {"pod": {"serviceAccountName": "robot"}}))
+        client.apply(workload("deployment", "big", {"spec": {"replicas": 3}, "pod": {"nodeSelector": {"disk": "ssd"}}}))
+        client.apply(workload("deployment", "fine", {}))
+        client.apply(workload("job", "later", {"spec": {"suspend": True}}), "other")
+        client.wait(lambda: "example.com" in str(client.raw("GET", "/apis")))
+        client.apply(SHIP)
+        client.wait(lambda: cluster.why("deploy/fine").well and cluster.why("deploy/web").cause == CAUSE)
+        client.wait(lambda: cluster.why("deploy/big").result == "failed")
+        yield cluster
+
+
+def why(kubeconfig: Path, asked: str, status: int = 0) -> str:
+    done = CliRunner().invoke(command, asked.split(), env={"KUBECONFIG": str(kubeconfig)}, catch_exceptions=False)
+    assert done.exit_code == status, done.output
+    return done.output
+
+
+def remote(kubeconfig: Path) -> closing[Remote]:
+    return closing(Remote(yaml.safe_load(kubeconfig.read_text()), kubeconfig))
+
+
+@pytest.mark.parametrize("asked", ["deployment/web", "deploy web", "Deployment.apps/web", "deployments.v1.apps web"])
+def test_the_cause_and_its_remedy_come_first(shop: Cluster, asked: str) -> None:
+    assert why(shop.kubeconfig, asked).startswith(f"{CAUSE}\n  remedy: {REMEDY}\n\nDeployment default/web\nFAILED")
+
+
+def test_programs_get_the_same_as_json(shop: Cluster) -> None:
+    said = json.loads(why(shop.kubeconfig, "deploy/web -o json"))
+    assert (said["well"], said["result"], said["cause"], said["remedy"]) == (False, "failed", CAUSE, REMEDY)
+
+
+def test_a_custom_resource_is_found_by_its_short_name(shop: Cluster) -> None:
+    assert why(shop.kubeconfig, "sh/argo").startswith("Ship argo is in phase Failed.")
+
+
+@pytest.mark.parametrize(
+    ("asked", "hint"),
+    [
+        ("deplyoment/web", "did you mean deployment?"),
+        ("deploy/wbe", "did you mean deployment/web?"),
+        ("pod/fine", "did you mean pod/fine-"),
+        ("job/later", "did you mean job/later -n other?"),
+        ("deploy/zzz", "all there are: kubectl get deployments -A"),
+        ("node/hollow0", "did you mean node/hollow-0?"),
+        ("deploy/web --context nowhere", 'there is no context "nowhere"'),
+    ],
+)
+def test_a_near_name_is_suggested(shop: Cluster, asked: str, hint: str) -> None:
+    assert hint in why(shop.kubeconfig, asked, 1)
+
+
+def test_alone_it_tells_each_cause_once(shop: Cluster) -> None:
+    troubles = json.loads(why(shop.kubeconfig, "-o json"))["troubles"]
+    assert sorted(sorted(each["objects"]) for each in troubles) == [
+        ["deployment/big"],
+        ["deployment/web", "horizontalpodautoscaler/web"],
+        ["ship/argo"],
+    ]
+    assert "3 things to mend in namespace default" in why(shop.kubeconfig, "")
+    assert "Nothing is broken in namespace other" in why(shop.kubeconfig, "-n other")
+    everywhere = why(shop.kubeconfig, "-A")
+    assert everywhere.index(CAUSE) < everywhere.index("waiting  Job later is suspended.")
+
+
+def test_alone_it_says_what_it_may_not_see(shop: Cluster) -> None:
+    assert "Not seen: " in why(shop.kubeconfig_for("nobody"), "")
+
+
+def test_any_context_is_followed_with_its_namespace_and_its_plugin(shop: Cluster, tmp_path: Path) -> None:
+    pair = {"clientCertificateData": "admin.crt", "clientKeyData": "admin.key"}
+    given = {"status": {key: (shop.directory / file).read_text() for key, file in pair.items()}}
+    (tmp_path / "given").write_text(json.dumps(given))
+    content = {
+        "clusters": [{"name": "far", "cluster": {"server": shop.url, "certificate-authority": str(shop.ca)}}],
+        "users": [{"name": "me", "user": {"exec": {"command": "cat", "args": [str(tmp_path / "given")]}}}],
+        "contexts": [{"name": "far", "context": {"cluster": "far", "user": "me", "namespace": "other"}}],
+    }
+    (tmp_path / "config").write_text(json.dumps(content))
+    assert why(tmp_path / "config", "job/later --context far").startswith("Job later is suspended.")
+
+
+def test_a_server_without_our_paths_gives_the_cause_with_less_detail(shop: Cluster) -> None:
+    with remote(shop.kubeconfig) as api:
+
+        def upstream(path: str) -> Any:
+            return None if path.startswith("/navarch/") else api.fetch(path)
+
+        found = ask("deploy", "big", "default", upstream)
+    assert found.cause.startswith("No node takes pod big-")
+    assert found.remedy == "kubectl describe nodes"
+
+
+def test_the_command_loads_no_checks_and_nothing_heavy(shop: Cluster) -> None:
+    code = "import sys; from navarch.cli.main import cli; cli(standalone_mode=False); print(*sys.modules)"
+    words = [sys.executable, "-c", code, "why", "deploy/web"]
+    said = subprocess.run(words, env={"KUBECONFIG": str(shop.kubeconfig)}, capture_output=True, text=True, check=True)
+    assert said.stdout.startswith(CAUSE)
+    assert not {"asyncio", "cryptography", "msgspec", "navarch.why.explain"} & set(said.stdout.split())
+
+
+# -- the endpoint
+
+
+@pytest.mark.parametrize(
+    ("method", "path", "code"),
+    [
+        ("GET", "/navarch/explain?kind=Pod", 400),
+        ("POST", WEB, 405),
+        ("GET", Question("v1", "Pod", "default", "none").path, 404),
+        ("GET", Question("v1", "Boat", "default", "web").path, 404),
+        ("GET", Question("v1/namespaces/default/pods?watch=1", "Pod", "default", "web").path, 404),
+        ("GET", Question("v1", "Pod", "default", "a/../../b?watch=1").path, 400),
+    ],
+)
+def test_a_bad_question_is_the_askers_mistake(shop: Cluster, method: str, path: str, code: int) -> None:
+    with pytest.raises(StatusError) as refused:
+        shop.client.raw(method, path)
+    assert refused.value.code == code
+
+
+def test_a_stranger_does_not_learn_whether_an_object_is_there(shop: Cluster) -> None:
+    with remote(shop.kubeconfig_for("stranger")) as api:
+        for name in ("web", "none"):
+            with pytest.raises(Unknown, match=f'"{name}" is forbidden: User "stranger" cannot get'):
+                api.fetch(Question("apps/v1", "Deployment", "default", name).path)
+
+
+def test_an_explanation_ends_with_its_reads(shop: Cluster, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(endpoint, "MOST_FETCHES", 2)
+    found = shop.why("deploy/web")
+    assert found.cause == CAUSE
+    assert "more to look at than one answer has room for" in str(found)
+
+
+def test_a_fork_explains_too(shop: Cluster) -> None:
+    with shop.fork() as fork:
+        assert fork.why("deploy/web").cause == CAUSE
