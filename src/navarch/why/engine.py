@@ -72,7 +72,11 @@ class Facts:
         return answer
 
     def get(self, resource: Resource, name: str, namespace: str = "") -> Obj | None:
-        return self.at(resource.path(quote(namespace, safe=""), quote(name, safe=""))) if name else None
+        if (
+            name in ("", ".", "..") or "/" in name + namespace
+        ):  # no object has such a name, and it would be another path
+            return None
+        return self.at(resource.path(quote(namespace, safe=""), quote(name, safe="")))
 
     def list(self, resource: Resource, namespace: str = "", **query: str) -> Sequence[Obj]:
         found = self.at(f"{resource.path(quote(namespace, safe=''))}?{urlencode(query)}")

@@ -166,7 +166,7 @@ def test_the_command_loads_no_checks_and_nothing_heavy(shop: Cluster) -> None:
         ("GET", Question("v1", "Pod", "default", "none").path, 404),
         ("GET", Question("v1", "Boat", "default", "web").path, 404),
         ("GET", Question("v1/namespaces/default/pods?watch=1", "Pod", "default", "web").path, 404),
-        ("GET", Question("v1", "Pod", "default", "a/../../b?watch=1").path, 400),
+        ("GET", Question("v1", "Pod", "default", "a/../../b?watch=1").path, 404),
     ],
 )
 def test_a_bad_question_is_the_askers_mistake(shop: Cluster, method: str, path: str, code: int) -> None:
