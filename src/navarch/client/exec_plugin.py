@@ -35,16 +35,22 @@ class ExecPlugin:
         self._ends = 0.0
 
     def _run(self) -> tuple[str, float]:
-        config = self._config
-        asked = {"apiVersion": config.get("apiVersion", ""), "kind": "ExecCredential", "spec": {"interactive": False}}
-        environment = {**os.environ, "KUBERNETES_EXEC_INFO": orjson.dumps(asked).decode()}
-        environment |= {each["name"]: each["value"] for each in config.get("env") or ()}
-        words = [config.get("command", ""), *(config.get("args") or ())]
-        try:
-            said = subprocess.check_output(words, env=environment, stdin=subprocess.DEVNULL, timeout=RUN_SECONDS)
-            status = orjson.loads(said)["status"]
-            ends = status.get("expirationTimestamp")
-            return status["token"], parse_time(ends) if ends else float("inf")
-        except (OSError, subprocess.SubprocessError, ValueError, LookupError, TypeError) as error:
-            why = error.strerror if isinstance(error, OSError) else "it failed, or printed something else"
-            raise ValueError(f"the kubeconfig's program {words[0]} gave no token: {why}") from None
+        status = credentials(self._config)
+        if not (token := status.get("token")):
+            raise ValueError(f"the kubeconfig's program {self._config.get('command')} gave no token")
+        ends = status.get("expirationTimestamp")
+        return token, parse_time(ends) if ends else float("inf")
+
+
+def credentials(config: Obj) -> Obj:
+    """Runs the program once, and returns the status of its ExecCredential. Raises ValueError."""
+    asked = {"apiVersion": config.get("apiVersion", ""), "kind": "ExecCredential", "spec": {"interactive": False}}
+    environment = {**os.environ, "KUBERNETES_EXEC_INFO": orjson.dumps(asked).decode()}
+    environment |= {each["name"]: each["value"] for each in config.get("env") or ()}
+    words = [config.get("command", ""), *(config.get("args") or ())]
+    try:
+        said = subprocess.check_output(words, env=environment, stdin=subprocess.DEVNULL, timeout=RUN_SECONDS)
+        return dict(orjson.loads(said)["status"])
+    except (OSError, subprocess.SubprocessError, ValueError, LookupError, TypeError) as error:
+        why = error.strerror if isinstance(error, OSError) else "it failed, or printed something else"
+        raise ValueError(f"the kubeconfig's program {words[0]} gave no token: {why}") from None

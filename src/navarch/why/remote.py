@@ -4,13 +4,10 @@ from __future__ import annotations
 
 import base64
 import http.client
-import os
 import ssl
 from pathlib import Path
 from typing import Any
 from urllib.parse import urlsplit
-
-import orjson
 
 from navarch.client import kubeconfig
 from navarch.client.discovery import AGGREGATED, ROOTS
@@ -18,7 +15,6 @@ from navarch.machinery.types import Obj
 from navarch.why.engine import Unknown, decoded
 
 SECONDS = 6.0
-PLUGIN_SECONDS = 120.0
 MOST_FETCHES = 2000
 
 
@@ -27,7 +23,7 @@ class Remote:
         """`access` is a kubeconfig with one context, from the file at `path`. Raises ValueError and OSError."""
         cluster: Obj = access["clusters"][0]["cluster"]
         user: Obj = (access["users"][0].get("user") if access["users"] else None) or {}
-        user = user | _from_plugin(user["exec"], path) if user.get("exec") else user
+        user = user | _from_plugin(user["exec"]) if user.get("exec") else user
         url = urlsplit(cluster.get("server", ""))
         if not url.hostname:
             raise ValueError("it names no server")
@@ -59,20 +55,11 @@ class Remote:
         self._connection.close()
 
 
-def _from_plugin(plugin: Obj, path: Path) -> Obj:
+def _from_plugin(plugin: Obj) -> Obj:
     """Runs a credential plugin, and returns what it gives as the fields of a kubeconfig's user."""
-    import subprocess
+    from navarch.client.exec_plugin import credentials
 
-    asked = {"apiVersion": plugin.get("apiVersion"), "kind": "ExecCredential", "spec": {"interactive": False}}
-    env = {each["name"]: each["value"] for each in plugin.get("env") or ()}
-    env = {**os.environ, **env, "KUBERNETES_EXEC_INFO": orjson.dumps(asked).decode()}
-    program = str(path.parent / plugin["command"]) if "/" in plugin["command"] else plugin["command"]
-    try:
-        words = [program, *(plugin.get("args") or ())]
-        done = subprocess.run(words, env=env, stdout=subprocess.PIPE, timeout=PLUGIN_SECONDS, check=True)
-    except subprocess.SubprocessError:
-        raise ValueError(f"its plugin {plugin['command']} gives no credentials") from None
-    status: Obj = orjson.loads(done.stdout).get("status") or {}
+    status = credentials(plugin)
     pair = {"client-certificate-data": "clientCertificateData", "client-key-data": "clientKeyData"}
     given = {field: base64.b64encode(status[key].encode()).decode() for field, key in pair.items() if key in status}
     return {**given, "token": status.get("token")}
