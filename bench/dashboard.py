@@ -104,7 +104,9 @@ def first_views(report: Report, count: int, runs: int) -> None:
         for view, (route, selector) in VIEWS.items():
             times: list[float] = []
             for run in range(runs):
-                with viewing(browser, url, route) as page:
+                with viewing(browser, url.partition("#")[0] + "icon.svg") as page:
+                    page.wait_for_timeout(1000)  # the browser's new window has started by then
+                    page.goto(f"{url}&route={route}")
                     times.append(page.evaluate(PAINTED, selector))
                     if view == "list" and not run:
                         report.add("script, compressed", f"{page.evaluate(SCRIPT) / 1000:.1f} KB", "60 KB")

@@ -155,3 +155,16 @@ def test_a_tab_that_nobody_sees_watches_nothing(cluster: Cluster, visit: Visit) 
     cluster.client.create({"apiVersion": "v1", "kind": "LimitRange", "metadata": {"name": "meanwhile"}})
     page.evaluate(hide, False)
     expect(page.get_by_role("link", name="meanwhile")).to_be_visible()
+
+
+def test_many_pods_are_shapes_that_can_be_clicked(cluster: Cluster, visit: Visit) -> None:
+    client = cluster.client
+    client.create(namespace("crowd"))
+    client.create({"apiVersion": "v1", "kind": "ServiceAccount", "metadata": {"name": "default"}}, "crowd")
+    for number in range(160):
+        client.create(pod(f"p-{number:03}", nodeName="big"), "crowd")
+    page = visit(cluster)
+    shapes = page.get_by_role("img", name="160 Pending")
+    cell = shapes.evaluate("box => box.clientWidth") / 20
+    shapes.click(position={"x": 3.5 * cell, "y": 2.5 * cell})
+    expect(page).to_have_url(re.compile("/crowd/p-043$"))

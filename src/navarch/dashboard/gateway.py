@@ -32,7 +32,7 @@ LOCAL = "/navarch/local/"
 SOCKET_PREFIX = "base64url.bearer.authorization.k8s.io."
 LOOPBACK = re.compile(r"(127\.0\.0\.1|localhost|\[::1\])(:\d{1,5})?")
 """Any port will do, since `ssh -L` may have another one than the gateway."""
-ASKED = ("accept", "accept-encoding", "content-type", "user-agent")
+ASKED = ("accept", "accept-encoding", "content-type")
 SOCKET_ASKED = ("connection", "upgrade", "sec-websocket-key", "sec-websocket-version")
 ANSWERED = ("content-encoding", "warning", "retry-after", "audit-id")
 """The headers that are passed on; no other is."""

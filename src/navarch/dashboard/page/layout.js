@@ -28,11 +28,12 @@ export function boxes(nodes, pods) {
   return found.length > 12 ? found.sort((a, b) => isCalm(a) - isCalm(b)) : found.sort((a, b) => !a.name - !b.name);
 }
 
-function podsByLabel(pods) {
+function podsByLabel(pods, wanted) {
   const index = new Map();
   for (const pod of pods) {
     const { namespace, labels = {} } = pod.object.metadata;
     for (const label in labels) {
+      if (!wanted.has(label)) continue;
       const key = `${namespace} ${label}=${labels[label]}`;
       index.get(key)?.push(pod) ?? index.set(key, [pod]);
     }
@@ -42,7 +43,7 @@ function podsByLabel(pods) {
 
 /** Returns each Service as a way in: its entry with `pods`, how many are `ready`, and a `note`. One without a selector has `pods` null. */
 export function serviceWays(services, pods) {
-  const index = podsByLabel(pods);
+  const index = podsByLabel(pods, new Set(services.flatMap((service) => service.cell("selector").split(",").map((pair) => pair.split("=")[0]))));
   return services.map((service) => {
     const selector = service.cell("selector") === "<none>" ? [] : service.cell("selector").split(",");
     const [fewest] = selector.map((pair) => index.get(`${service.object.metadata.namespace} ${pair}`) ?? []).sort((a, b) => a.length - b.length);

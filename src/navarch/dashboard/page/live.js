@@ -33,10 +33,14 @@ class List extends Shared {
     const { signal } = (this.control = new AbortController());
     try {
       if (!this.version) await this.list(signal);
-      if (this.resource.verbs.includes("watch")) this.watch();
+      if (this.resource.verbs.includes("watch") && !this.foreign) this.watch();
       else this.again(POLL_MS);
     } catch (error) {
       if (signal.aborted) return;
+      if (error.code === 400 && this.query.includeObject) {
+        // An extension server knows neither brief rows nor Tables over a WebSocket.
+        return Object.assign(this, { foreign: true, query: { ...this.query, includeObject: "" } }).start();
+      }
       const refused = REFUSALS.includes(error.code);
       const unreached = !error.code || error.code === 502;
       connected.set(!unreached);
@@ -63,7 +67,8 @@ class List extends Shared {
   }
 
   async list(signal) {
-    const answer = await request(withQuery(this.path, this.query), { accept: this.table ? TABLE : undefined, signal });
+    const path = withQuery(this.path, { ...this.query, pretty: "false" }); // browsers get indented answers otherwise
+    const answer = await request(path, { accept: this.table ? TABLE : undefined, signal });
     this.columns = answer.columnDefinitions ?? [];
     this.entries = new Map(this.itemsOf(answer, answer.items ?? []).map((item) => [keyOf(item), item]));
     this.version = answer.metadata.resourceVersion;

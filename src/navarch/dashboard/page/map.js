@@ -9,6 +9,8 @@ import { Remedy, afterName, useWhy } from "./why.js";
 
 const NAMED_PODS = 150; // where there are more, a pod is a small square
 const MOST = { boxes: 120, podsInBox: 300, ways: 30, troubles: 3, moreTroubles: 30 };
+const [ACROSS, CELL] = [20, 12];
+const SHAPES = { well: "h10v10h-10z", waiting: "m1 5a4 4 0 1 0 8 0a4 4 0 1 0-8 0", failing: "m5 0l5.5 10h-11z", done: "m0 3.5h10v3h-10z" };
 const OTHERS = ["deployments.apps", "statefulsets.apps", "daemonsets.apps", "jobs.batch", "persistentvolumeclaims"];
 const DOORS = ["ingresses.networking.k8s.io", "gateways.gateway.networking.k8s.io", "httproutes.gateway.networking.k8s.io"];
 
@@ -77,13 +79,24 @@ function NamedPod({ pod: { object, name, health, cell }, lit }) {
   </li>`;
 }
 
-/** Shows many pods as squares. They are a picture for the mouse; the box's link leads to the same pods as a list. */
+/** Shows many pods as shapes, with one path for all that look alike. It is a picture for the mouse; the box's link lists the same pods. */
 function Squares({ pods, lit }) {
   const told = [...Map.groupBy(pods, (pod) => pod.cell("status"))].map(([status, some]) => `${some.length} ${status}`).join(", ");
-  const podAt = ({ target, currentTarget }) => pods[[...currentTarget.children].indexOf(target)];
-  const name = (event) => podAt(event) && (event.target.title = `${podAt(event).object.metadata.namespace}/${podAt(event).name}: ${podAt(event).cell("status")}`);
-  return html`<div class="squares" role="img" aria-label=${told} onMouseOver=${name} onClick=${(event) => podAt(event) && go(hrefTo(podAt(event).object))}>
-    ${pods.map((pod) => html`<i class=${lit?.has(pod) ? `${pod.health} lit` : pod.health}></i>`)}
+  const drawn = (number) => `M${(number % ACROSS) * CELL} ${Math.floor(number / ACROSS) * CELL}${SHAPES[pods[number].health]}`;
+  const alike = Map.groupBy(pods.keys(), (number) => pods[number].health + (lit?.has(pods[number]) ? " lit" : ""));
+  const podAt = ({ currentTarget, clientX, clientY }) => {
+    const { left, top, width } = currentTarget.getBoundingClientRect();
+    const [column, row] = [clientX - left, clientY - top].map((offset) => Math.floor((offset / width) * ACROSS));
+    return pods[row * ACROSS + column];
+  };
+  const name = (event) => {
+    const pod = podAt(event);
+    event.currentTarget.title = pod ? `${pod.object.metadata.namespace}/${pod.name}: ${pod.cell("status")}` : "";
+  };
+  return html`<div class="squares" role="img" aria-label=${told} onMouseMove=${name} onClick=${(event) => podAt(event) && go(hrefTo(podAt(event).object))}>
+    <svg viewBox="0 0 ${ACROSS * CELL} ${Math.ceil(pods.length / ACROSS) * CELL}">
+      ${[...alike].map(([look, numbers]) => html`<path class=${look} d=${numbers.map(drawn).join("")} />`)}
+    </svg>
   </div>`;
 }
 
