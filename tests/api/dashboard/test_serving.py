@@ -177,7 +177,9 @@ def test_the_command_prints_an_address_that_has_the_users_rights(cluster: Cluste
 
 def test_every_kind_is_listed_as_brief_rows(cluster: Cluster, gateway: Gateway) -> None:
     table = {"Accept": "application/json;as=Table;v=v1;g=meta.k8s.io", **bearer(gateway)}
-    groups = [f"/apis/{group['preferredVersion']['groupVersion']}" for group in cluster.client.raw("GET", "/apis")["groups"]]
+    groups = [
+        f"/apis/{group['preferredVersion']['groupVersion']}" for group in cluster.client.raw("GET", "/apis")["groups"]
+    ]
     for group in ("/api/v1", *groups):
         for resource in cluster.client.raw("GET", group)["resources"]:
             if "list" in resource["verbs"]:
