@@ -20,8 +20,10 @@ def main() -> None:
     with Cluster(nodes=3) as cluster, gateway_of(cluster) as gateway, chromium() as browser:
         open_shop(cluster.client)
         with viewing(browser, gateway.url, device_scale_factor=1.5) as page:
-            expect(page.locator(".cause:empty")).to_have_count(0)
-            page.get_by_role("button", name="of Service storefront").click()
+            page.get_by_label("Namespace", exact=True).select_option("shop")
+            expect(page.get_by_role("link", name="kubernetes", exact=True)).to_be_hidden()
+            expect(page.locator(".cause > p:first-child")).to_have_count(3)
+            page.get_by_role("button", name="of Ingress www").click()
             page.screenshot(path=PICTURE)
 
 

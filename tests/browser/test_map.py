@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Iterator
 
 import pytest
@@ -65,3 +66,9 @@ def test_on_a_telephone_a_list_says_why_beside_the_rows_that_are_not_well(cluste
     assert not barriers(page)
     page.get_by_role("button", name="Not well").click()
     expect(page.get_by_role("rowheader")).to_have_count(3)
+
+
+def test_an_event_leads_to_its_object(cluster: Cluster, visit: Visit) -> None:
+    page = visit(cluster, "/list/events?unwell=yes")
+    page.get_by_role("rowheader", name="Insufficient cpu").first.get_by_role("link").click()
+    expect(page).to_have_url(re.compile("#/object/pods/shop/reports-"))

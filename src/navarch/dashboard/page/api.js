@@ -23,7 +23,10 @@ export class ApiError extends Error {
 }
 
 /** Returns the browser's Response. A body that is no string is sent as JSON. Throws ApiError. */
-export async function send(path, { method = "GET", body, type = "application/json", accept = "application/json", signal, bearer } = {}) {
+export async function send(
+  path,
+  { method = "GET", body, type = "application/json", accept = "application/json", signal, bearer } = {},
+) {
   const headers = { Authorization: `Bearer ${bearer ?? token.value}`, Accept: accept };
   if (body !== undefined) headers["Content-Type"] = type;
   const sent = body === undefined || typeof body === "string" ? body : JSON.stringify(body);
@@ -46,7 +49,10 @@ export async function request(path, options) {
 /** Opens a WebSocket that speaks one of `protocols`; there must be at least one. */
 export function socket(path, protocols) {
   const encoded = btoa(token.value).replaceAll("+", "-").replaceAll("/", "_").replaceAll("=", "");
-  return new WebSocket(location.origin.replace("http", "ws") + path, [...protocols, `base64url.bearer.authorization.k8s.io.${encoded}`]);
+  return new WebSocket(location.origin.replace("http", "ws") + path, [
+    ...protocols,
+    `base64url.bearer.authorization.k8s.io.${encoded}`,
+  ]);
 }
 
 /** Adds the parameters that have a value; an array is given once for each of its items. */
@@ -57,7 +63,12 @@ export function withQuery(path, parameters) {
 }
 
 export function pathOf(resource, namespace = "", name = "", subresource = "") {
-  const parts = [...(resource.namespaced && namespace ? ["namespaces", namespace] : []), resource.plural, name, subresource];
+  const parts = [
+    ...(resource.namespaced && namespace ? ["namespaces", namespace] : []),
+    resource.plural,
+    name,
+    subresource,
+  ];
   return `/${resource.group ? "apis" : "api"}/${resource.apiVersion}/${parts.filter(Boolean).map(encodeURIComponent).join("/")}`;
 }
 
@@ -80,8 +91,21 @@ export async function discover() {
       for (const { resource: plural, responseKind, scope, verbs = [], shortNames = [], subresources = [] } of entries) {
         const id = group ? `${plural}.${group}` : plural;
         if (found.has(id) || !responseKind?.kind) continue;
-        const names = { id, group, version, plural, shortNames, kind: responseKind.kind, apiVersion: group ? `${group}/${version}` : version };
-        const fresh = { ...names, verbs, namespaced: scope === "Namespaced", subresources: subresources.map((each) => each.subresource) };
+        const names = {
+          id,
+          group,
+          version,
+          plural,
+          shortNames,
+          kind: responseKind.kind,
+          apiVersion: group ? `${group}/${version}` : version,
+        };
+        const fresh = {
+          ...names,
+          verbs,
+          namespaced: scope === "Namespaced",
+          subresources: subresources.map((each) => each.subresource),
+        };
         const known = resourceNamed(id);
         found.set(id, JSON.stringify(known) === JSON.stringify(fresh) ? known : fresh);
       }
@@ -94,5 +118,6 @@ export async function discover() {
 export async function can(verb, resource, namespace = "", name = "", subresource = "") {
   const resourceAttributes = { verb, group: resource.group, resource: resource.plural, namespace, name, subresource };
   const body = { apiVersion: "authorization.k8s.io/v1", kind: "SelfSubjectAccessReview", spec: { resourceAttributes } };
-  return (await request("/apis/authorization.k8s.io/v1/selfsubjectaccessreviews", { method: "POST", body })).status.allowed;
+  return (await request("/apis/authorization.k8s.io/v1/selfsubjectaccessreviews", { method: "POST", body })).status
+    .allowed;
 }

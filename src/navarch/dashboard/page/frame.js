@@ -11,7 +11,8 @@ const ICONS = {
   search: "M11 7a4 4 0 1 1-8 0 4 4 0 0 1 8 0zM10 10l3.5 3.5",
   user: "M10.5 5.5a2.5 2.5 0 1 1-5 0 2.5 2.5 0 0 1 5 0zM3 13.5c.5-4.3 9.5-4.3 10 0",
 };
-const Icon = ({ name }) => html`<svg class="icon" viewBox="0 0 16 16" aria-hidden="true"><path d=${ICONS[name]} /></svg>`;
+const Icon = ({ name }) =>
+  html`<svg class="icon" viewBox="0 0 16 16" aria-hidden="true"><path d=${ICONS[name]} /></svg>`;
 
 /** "light", "dark", or "" for that of the system. */
 const theme = new Shared(localStorage.getItem("theme") ?? "");
@@ -21,7 +22,8 @@ applyTheme();
 
 function Navigation({ open }) {
   const [view = "", id] = useShared(route).parts;
-  const link = (href, label, current) => html`<li><a href=${href} aria-current=${current ? "page" : null}>${label}</a></li>`;
+  const link = (href, label, current) =>
+    html`<li><a href=${href} aria-current=${current ? "page" : null}>${label}</a></li>`;
   return html`<nav id="navigation" class=${open && "open"} aria-label="Views and kinds">
     <div class="brand"><img src="icon.svg" alt="" width="26" height="26" /><b>Navarch</b><small title="Context">${session.value.context}</small></div>
     <ul>${link("#/", "Map", view === "")} ${link("#/learn", "Learn", view === "learn")} ${link("#/kinds", "All kinds", view === "kinds")}</ul>
@@ -34,7 +36,9 @@ function Navigation({ open }) {
 
 /** Asks again what is served whenever a definition of a custom resource changes. */
 function useFreshDiscovery() {
-  const { items, loaded, error } = useLive(resourceNamed("customresourcedefinitions.apiextensions.k8s.io"), { table: true });
+  const { items, loaded, error } = useLive(resourceNamed("customresourcedefinitions.apiextensions.k8s.io"), {
+    table: true,
+  });
   const known = useRef(false);
   useEffect(() => {
     const changed = known.current || items.some((row) => !resourceNamed(row.metadata.name));
@@ -48,7 +52,8 @@ function NamespaceChooser() {
   const chosen = useShared(namespace);
   const { items, error } = useLive(resourceNamed("namespaces"), { table: true });
   const choose = (event) => namespace.set(event.target.value.trim());
-  if (error?.code === 403) return html`<input class="namespace" aria-label="Namespace" placeholder="Type a namespace" value=${chosen} onChange=${choose} />`;
+  if (error?.code === 403)
+    return html`<input class="namespace" aria-label="Namespace" placeholder="Type a namespace" value=${chosen} onChange=${choose} />`;
   const names = [...new Set([...items.map((row) => row.metadata.name), chosen])].filter(Boolean).sort();
   return html`<select class="namespace" aria-label="Namespace" value=${chosen} onChange=${choose}>
     <option value="">All namespaces</option>

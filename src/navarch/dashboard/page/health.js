@@ -27,7 +27,8 @@ function ofPod(row, cell) {
 function ofAny(row, cell) {
   const fraction = /^(\d+)\/(\d+)$/.exec(cell(row, "ready"));
   if (fraction) return byCount(+fraction[1], +fraction[2]);
-  if (Number.isInteger(cell(row, "desired")) && Number.isInteger(cell(row, "ready"))) return byCount(cell(row, "ready"), cell(row, "desired"));
+  if (Number.isInteger(cell(row, "desired")) && Number.isInteger(cell(row, "ready")))
+    return byCount(cell(row, "ready"), cell(row, "desired"));
   for (const name of TELLING) {
     const found = WORDS.find(([, pattern]) => pattern.test(cell(row, name) ?? ""));
     if (found) return found[0];
@@ -41,7 +42,10 @@ const JUDGES = new Map([
   ["events.events.k8s.io", (row, cell) => (cell(row, "type") === "Warning" ? "failing" : null)],
   ["services", (row, cell) => (cell(row, "external-ip") === "<pending>" ? "waiting" : null)],
   ["ingresses.networking.k8s.io", (row, cell) => (cell(row, "address") ? null : "waiting")],
-  ["horizontalpodautoscalers.autoscaling", (row, cell) => (cell(row, "targets").includes("<unknown>") ? "waiting" : "well")],
+  [
+    "horizontalpodautoscalers.autoscaling",
+    (row, cell) => (cell(row, "targets").includes("<unknown>") ? "waiting" : "well"),
+  ],
 ]);
 
 /** Returns a function from a row to "well", "waiting", "failing", "done", or null where its cells tell nothing. */

@@ -5,7 +5,15 @@ import { html, useAsync, useShared } from "./ui.js";
 
 const SECTIONS = [
   ["Workloads", ["pods", "deployments.apps", "statefulsets.apps", "daemonsets.apps", "jobs.batch", "cronjobs.batch"]],
-  ["Network", ["services", "ingresses.networking.k8s.io", "gateways.gateway.networking.k8s.io", "networkpolicies.networking.k8s.io"]],
+  [
+    "Network",
+    [
+      "services",
+      "ingresses.networking.k8s.io",
+      "gateways.gateway.networking.k8s.io",
+      "networkpolicies.networking.k8s.io",
+    ],
+  ],
   ["Settings and storage", ["configmaps", "secrets", "persistentvolumeclaims"]],
   ["Cluster", ["nodes", "namespaces", "events"]],
 ];
@@ -17,14 +25,21 @@ const isCustom = ({ group }) => group.includes(".") && !group.endsWith(".k8s.io"
 /** Returns the plural with the capitals of the kind: "NetworkPolicies". */
 export function titleOf({ kind, plural }) {
   const shared = [...plural].findIndex((letter, index) => letter !== kind[index]?.toLowerCase());
-  return shared < 0 || !plural.startsWith(kind.slice(0, -1).toLowerCase()) ? kind : kind.slice(0, shared) + plural.slice(shared);
+  return shared < 0 || !plural.startsWith(kind.slice(0, -1).toLowerCase())
+    ? kind
+    : kind.slice(0, shared) + plural.slice(shared);
 }
 
 /** Returns the navigation's sections, as `[title, resources]`. */
 export function sections(all) {
   const listed = all.filter(canBeListed);
-  const common = SECTIONS.map(([title, ids]) => [title, ids.flatMap((id) => listed.filter((resource) => resource.id === id))]);
-  return [...common, ["Custom resources", listed.filter(isCustom).slice(0, MOST_CUSTOM)]].filter(([, found]) => found.length);
+  const common = SECTIONS.map(([title, ids]) => [
+    title,
+    ids.flatMap((id) => listed.filter((resource) => resource.id === id)),
+  ]);
+  return [...common, ["Custom resources", listed.filter(isCustom).slice(0, MOST_CUSTOM)]].filter(
+    ([, found]) => found.length,
+  );
 }
 
 export function KindsPage() {

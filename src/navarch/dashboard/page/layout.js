@@ -8,7 +8,16 @@ const worstFirst = (a, b) => rank(a.health) - rank(b.health) || byName(a, b);
 /** Returns what the map knows of each row of a list: `{object, key, name, health, cell(name)}`. */
 export function entries({ resource, items, columns }) {
   const [cell, healthOf] = [cellReader(columns), judge(resource, columns)];
-  return items.map((row) => (row.entry ??= { object: row, key: keyOf(row), name: row.metadata.name, health: healthOf(row), cell: (name) => cell(row, name) }));
+  return items.map(
+    (row) =>
+      (row.entry ??= {
+        object: row,
+        key: keyOf(row),
+        name: row.metadata.name,
+        health: healthOf(row),
+        cell: (name) => cell(row, name),
+      }),
+  );
 }
 
 /** Returns the name of what made a pod, as far as its metadata tells: "web" for web-548f5c9687-c6tsg. */
@@ -22,9 +31,12 @@ export function workloadOf({ metadata: { name, generateName, labels } }) {
 export function boxes(nodes, pods) {
   const placed = Map.groupBy(pods, (pod) => pod.cell("node").replace("<none>", ""));
   const listed = new Map(nodes.map((node) => [node.name, node]));
-  const names = [...new Set([...placed.keys(), ...listed.keys()])].sort(new Intl.Collator("en", { numeric: true }).compare);
+  const names = [...new Set([...placed.keys(), ...listed.keys()])].sort(
+    new Intl.Collator("en", { numeric: true }).compare,
+  );
   const found = names.map((name) => ({ name, node: listed.get(name), pods: (placed.get(name) ?? []).sort(byName) }));
-  const isCalm = (box) => !!box.name && !isUnwell(box.node?.health) && !box.pods.some((pod) => pod.health === "failing");
+  const isCalm = (box) =>
+    !!box.name && !isUnwell(box.node?.health) && !box.pods.some((pod) => pod.health === "failing");
   return found.length > 12 ? found.sort((a, b) => isCalm(a) - isCalm(b)) : found.sort((a, b) => !a.name - !b.name);
 }
 
@@ -43,15 +55,37 @@ function podsByLabel(pods, wanted) {
 
 /** Returns each Service as a way in: its entry with `pods`, how many are `ready`, and a `note`. One without a selector has `pods` null. */
 export function serviceWays(services, pods) {
-  const index = podsByLabel(pods, new Set(services.flatMap((service) => service.cell("selector").split(",").map((pair) => pair.split("=")[0]))));
+  const index = podsByLabel(
+    pods,
+    new Set(
+      services.flatMap((service) =>
+        service
+          .cell("selector")
+          .split(",")
+          .map((pair) => pair.split("=")[0]),
+      ),
+    ),
+  );
   return services.map((service) => {
     const selector = service.cell("selector") === "<none>" ? [] : service.cell("selector").split(",");
-    const [fewest] = selector.map((pair) => index.get(`${service.object.metadata.namespace} ${pair}`) ?? []).sort((a, b) => a.length - b.length);
+    const [fewest] = selector
+      .map((pair) => index.get(`${service.object.metadata.namespace} ${pair}`) ?? [])
+      .sort((a, b) => a.length - b.length);
     const pairs = selector.map((pair) => pair.split("="));
-    const behind = fewest?.filter(({ object, health }) => health !== "done" && pairs.every(([key, value]) => object.metadata.labels[key] === value)) ?? null;
+    const behind =
+      fewest?.filter(
+        ({ object, health }) =>
+          health !== "done" && pairs.every(([key, value]) => object.metadata.labels[key] === value),
+      ) ?? null;
     const ready = behind?.filter((pod) => pod.health === "well").length;
     const note = `${service.cell("type")} ${service.cell("port(s)").replaceAll("/TCP", "").replace("<none>", "")}`;
-    return { ...service, pods: behind, ready, note, health: ready === 0 ? "failing" : (service.health ?? (behind && "well")) };
+    return {
+      ...service,
+      pods: behind,
+      ready,
+      note,
+      health: ready === 0 ? "failing" : (service.health ?? (behind && "well")),
+    };
   });
 }
 
@@ -59,13 +93,28 @@ function door({ object, note, backends, hasAddress }, services) {
   const keys = [...new Set(backends.map((metadata) => keyOf({ kind: "Service", metadata })))];
   const behind = keys.map((key) => services.get(key));
   const pods = [...new Set(behind.flatMap((service) => service?.pods ?? []))];
-  const health = behind.some((service) => !service || service.health === "failing") ? "failing" : hasAddress ? "well" : "waiting";
-  return { object, key: keyOf(object), name: object.metadata.name, note, services: keys, pods, ready: pods.filter((pod) => pod.health === "well").length, health };
+  const health = behind.some((service) => !service || service.health === "failing")
+    ? "failing"
+    : hasAddress
+      ? "well"
+      : "waiting";
+  return {
+    object,
+    key: keyOf(object),
+    name: object.metadata.name,
+    note,
+    services: keys,
+    pods,
+    ready: pods.filter((pod) => pod.health === "well").length,
+    health,
+  };
 }
 
 function ofIngress(ingress) {
   const { rules = [], defaultBackend } = ingress.spec ?? {};
-  const names = [defaultBackend, ...rules.flatMap((rule) => rule.http?.paths.map((path) => path.backend) ?? [])].map((backend) => backend?.service?.name);
+  const names = [defaultBackend, ...rules.flatMap((rule) => rule.http?.paths.map((path) => path.backend) ?? [])].map(
+    (backend) => backend?.service?.name,
+  );
   const backends = names.filter(Boolean).map((name) => ({ name, namespace: ingress.metadata.namespace }));
   const note = [...new Set(rules.map((rule) => rule.host ?? "*"))].join(", ");
   return { object: ingress, note, backends, hasAddress: ingress.status?.loadBalancer?.ingress?.length };
@@ -73,21 +122,34 @@ function ofIngress(ingress) {
 
 function ofGateway(gateway, routes) {
   const own = routes.filter(({ spec, metadata }) =>
-    spec?.parentRefs?.some(({ kind = "Gateway", name, namespace = metadata.namespace }) => keyOf({ kind, metadata: { name, namespace } }) === keyOf(gateway)),
+    spec?.parentRefs?.some(
+      ({ kind = "Gateway", name, namespace = metadata.namespace }) =>
+        keyOf({ kind, metadata: { name, namespace } }) === keyOf(gateway),
+    ),
   );
   const backends = own.flatMap(({ spec, metadata }) =>
-    (spec.rules ?? []).flatMap((rule) => rule.backendRefs ?? []).filter(({ kind = "Service" }) => kind === "Service").map((ref) => ({ namespace: metadata.namespace, ...ref })),
+    (spec.rules ?? [])
+      .flatMap((rule) => rule.backendRefs ?? [])
+      .filter(({ kind = "Service" }) => kind === "Service")
+      .map((ref) => ({ namespace: metadata.namespace, ...ref })),
   );
   const addresses = gateway.status?.addresses?.map((address) => address.value) ?? [];
   const hosts = [...new Set(own.flatMap((route) => route.spec.hostnames ?? []))];
-  return { object: gateway, note: (hosts.length ? hosts : addresses).join(", "), backends, hasAddress: addresses.length };
+  return {
+    object: gateway,
+    note: (hosts.length ? hosts : addresses).join(", "),
+    backends,
+    hasAddress: addresses.length,
+  };
 }
 
 /** Returns Ingresses and Gateways as ways in, each with the `services` and `pods` behind it. `shown` is the map's namespace. */
 export function doors({ ingresses, gateways, routes }, serviceWays, shown) {
   const services = new Map(serviceWays.map((service) => [service.key, service]));
   const found = [...ingresses.map(ofIngress), ...gateways.map((gateway) => ofGateway(gateway, routes))];
-  return found.map((each) => door({ ...each, backends: each.backends.filter(({ namespace }) => !shown || namespace === shown) }, services));
+  return found.map((each) =>
+    door({ ...each, backends: each.backends.filter(({ namespace }) => !shown || namespace === shown) }, services),
+  );
 }
 
 /**
@@ -100,15 +162,27 @@ export function troubles({ nodes, pods, others, ways }) {
   const alike = Map.groupBy(unwell(pods).sort(byName), (pod) => `${workload(pod)} ${pod.cell("status")}`);
   const told = new Set(unwell(pods).map(workload));
   const failingWays = new Set(ways.filter((way) => way.health === "failing").map((way) => way.key));
-  const isAccountedFor = (way) => (way.health === "failing" && way.ready === 0 && way.pods.length > 0) || way.services?.some((key) => failingWays.has(key));
-  const stateOf = ({ cell }) => cell("status") ?? `${[cell("ready"), cell("desired")].filter((part) => part !== undefined).join("/")} ready`;
+  const isAccountedFor = (way) =>
+    (way.health === "failing" && way.ready === 0 && way.pods.length > 0) ||
+    way.services?.some((key) => failingWays.has(key));
+  const stateOf = ({ cell }) =>
+    cell("status") ?? `${[cell("ready"), cell("desired")].filter((part) => part !== undefined).join("/")} ready`;
   const wayState = (way) => (way.health === "waiting" ? "No address" : way.services ? "No Service" : "No pods");
-  const isUntold = ({ object, name }) => object.kind === "PersistentVolumeClaim" || !told.has(`${object.metadata.namespace}/${name}`);
+  const isUntold = ({ object, name }) =>
+    object.kind === "PersistentVolumeClaim" || !told.has(`${object.metadata.namespace}/${name}`);
   const found = [
     ...unwell(nodes).map((node) => ({ ...node, state: stateOf(node) })),
-    ...[...alike.values()].map(([pod, ...more]) => ({ ...pod, count: more.length + 1, state: stateOf(pod).replace("Running", "Not ready") })),
-    ...unwell(others).filter(isUntold).map((entry) => ({ ...entry, state: stateOf(entry) })),
-    ...unwell(ways).filter((way) => !isAccountedFor(way)).map((way) => ({ ...way, state: wayState(way) })),
+    ...[...alike.values()].map(([pod, ...more]) => ({
+      ...pod,
+      count: more.length + 1,
+      state: stateOf(pod).replace("Running", "Not ready"),
+    })),
+    ...unwell(others)
+      .filter(isUntold)
+      .map((entry) => ({ ...entry, state: stateOf(entry) })),
+    ...unwell(ways)
+      .filter((way) => !isAccountedFor(way))
+      .map((way) => ({ ...way, state: wayState(way) })),
   ];
   return found.sort((a, b) => rank(a.health) - rank(b.health));
 }

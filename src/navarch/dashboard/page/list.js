@@ -1,14 +1,14 @@
 // The list of a kind: the Table that kubectl prints, live, with only the rows in the page that are in sight.
-import { isUnwell, judge } from "./health.js";
+import { resources } from "./api.js";
+import { cellReader, isUnwell, judge } from "./health.js";
 import { titleOf } from "./kinds.js";
 import { useLive } from "./live.js";
 import { namespace, objectHref, route, setQuery } from "./router.js";
-import { filtered, inSight, shownColumns, sorted, textOf, tops, widths } from "./rows.js";
+import { filtered, inSight, isEvents, shownColumns, sorted, textOf, tops, widths } from "./rows.js";
 import { Command, Failure, Mark, html, useLayoutEffect, useMemo, useNow, useRef, useShared, useState } from "./ui.js";
 import { Why } from "./why.js";
 
 const TINTED = new Set(["Ready", "Status"]);
-const isEvents = (resource) => resource.plural === "events";
 
 /** Quotes a word for a shell: a link can put any text into the address. */
 const quoted = (word) => (/^[\w.=-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`);
@@ -27,13 +27,20 @@ function tint(text, column, health) {
   return isUnwell(health) && ((TINTED.has(column) && text !== "Running") || text === "Warning") ? health : "";
 }
 
-function Row({ resource, row, number, columns, health, height, explained, now }) {
-  const { namespace, name } = row.metadata;
+/** Returns where a row leads. An event leads to its object, which its cell names as `kind/name`. */
+function hrefOfRow(resource, row, cell) {
+  const [kind, name] = isEvents(resource) ? cell(row, "object").split("/") : [];
+  const about = name && resources.value.find((each) => each.kind.toLowerCase() === kind);
+  return objectHref(about || resource, row.metadata.namespace, about ? name : row.metadata.name);
+}
+
+function Row({ resource, row, cell, number, columns, health, height, explained, now }) {
   const [first, ...others] = columns.map((column) => textOf(row, column, now));
   return html`<tr aria-rowindex=${number + 2} style=${{ height: `${height}px` }}>
     <td>${health && html`<${Mark} health=${health} />`}</td>
     <th scope="row">
-      <a href=${objectHref(resource, namespace, name)} title=${name}>${first || name}</a>
+      <a href=${hrefOfRow(resource, row, cell)} title=${first}>${first || row.metadata.name}</a>
+      ${isEvents(resource) && html`<span class="message" title=${cell(row, "message")}>${cell(row, "message")}</span>`}
       ${explained && html`<${Why} object=${row} brief />`}
     </th>
     ${others.map((text, index) => html`<td class=${tint(text, columns[index + 1].name, health)} title=${text.length > 40 ? text : null}>${text}</td>`)}
@@ -50,13 +57,15 @@ function Heading({ name, sort, hidden }) {
 /** Moves the focus to the next or the last row's link. */
 function onArrow(event) {
   const row = event.target.closest("tr");
-  const link = { ArrowDown: row?.nextElementSibling, ArrowUp: row?.previousElementSibling }[event.key]?.querySelector("a");
+  const link = { ArrowDown: row?.nextElementSibling, ArrowUp: row?.previousElementSibling }[event.key]?.querySelector(
+    "a",
+  );
   if (!link) return;
   event.preventDefault();
   link.focus();
 }
 
-function Table({ resource, rows, columns, sizes, sort, healthOf }) {
+function Table({ resource, rows, cell, columns, sizes, sort, healthOf }) {
   const box = useRef();
   const [view, setView] = useState({ scrolled: 0, height: innerHeight });
   const look = () => box.current && setView({ scrolled: box.current.scrollTop, height: box.current.clientHeight });
@@ -66,14 +75,15 @@ function Table({ resource, rows, columns, sizes, sort, healthOf }) {
     return () => observer.disconnect();
   }, []);
   const now = useNow();
-  const places = useMemo(() => tops(rows, healthOf, !isEvents(resource)), [rows]);
+  const places = useMemo(() => tops(rows, (row) => isEvents(resource) || isUnwell(healthOf(row))), [rows]);
   const { first, end, from, to } = inSight(places, view.scrolled, view.height);
-  const gap = (key, pixels) => pixels > 0 && html`<tr key=${key} aria-hidden="true" style=${{ height: `${pixels}px` }}></tr>`;
+  const gap = (key, pixels) =>
+    pixels > 0 && html`<tr key=${key} aria-hidden="true" style=${{ height: `${pixels}px` }}></tr>`;
   const line = (row, index) => {
     const [number, health] = [first + index, healthOf(row)];
     const explained = isUnwell(health) && !isEvents(resource) && number >= from && number < to;
     const height = places[number + 1] - places[number];
-    return html`<${Row} key="${row.metadata.namespace}/${row.metadata.name}" ...${{ resource, row, number, columns, health, height, explained, now }} />`;
+    return html`<${Row} key="${row.metadata.namespace}/${row.metadata.name}" ...${{ resource, row, cell, number, columns, health, height, explained, now }} />`;
   };
   return html`<div class="rows card" ref=${box} onScroll=${look} onKeyDown=${onArrow}>
     <table aria-label=${titleOf(resource)} aria-rowcount=${rows.length + 1}>
@@ -87,7 +97,8 @@ function Table({ resource, rows, columns, sizes, sort, healthOf }) {
 }
 
 function Tools({ query, hasWide }) {
-  const toggle = (name, label) => html`<button aria-pressed=${!!query[name]} onClick=${() => setQuery({ [name]: query[name] ? "" : "yes" })}>${label}</button>`;
+  const toggle = (name, label) =>
+    html`<button aria-pressed=${!!query[name]} onClick=${() => setQuery({ [name]: query[name] ? "" : "yes" })}>${label}</button>`;
   return html`<div class="row tools">
     <input type="search" aria-label="Filter" placeholder="Filter by text, or label=value" value=${query.filter ?? ""} onInput=${(event) => setQuery({ filter: event.target.value })} />
     ${query.node && toggle("node", `On ${query.node}`)} ${toggle("unwell", "Not well")} ${hasWide && toggle("wide", "More columns")}
@@ -102,15 +113,26 @@ export function ListPage({ resource }) {
   const { filter = "", unwell, wide, sort = isEvents(resource) ? "Last Seen" : "Health" } = query;
   const namespaces = resource.namespaced && !chosen;
   const healthOf = useMemo(() => judge(resource, definitions), [definitions]);
-  const columns = useMemo(() => (definitions.length ? shownColumns(resource, definitions, { wide, namespaces }) : []), [definitions, wide, namespaces]);
+  const columns = useMemo(
+    () => (definitions.length ? shownColumns(resource, definitions, { wide, namespaces }) : []),
+    [definitions, wide, namespaces],
+  );
   const sizes = useMemo(() => widths(items, columns), [items, columns]);
   const rows = useMemo(() => {
     const kept = filtered(unwell ? items.filter((row) => isUnwell(healthOf(row))) : items, filter);
-    return sorted(kept, columns.find(({ name }) => name === sort.replace(/^-/, "")), sort.startsWith("-"), healthOf);
+    return sorted(
+      kept,
+      columns.find(({ name }) => name === sort.replace(/^-/, "")),
+      sort.startsWith("-"),
+      healthOf,
+    );
   }, [items, columns, filter, unwell, sort]);
   const scope = namespaces ? " -A" : resource.namespaced ? ` -n ${quoted(chosen)}` : "";
-  const count = (rows.length === items.length ? "" : `${rows.length.toLocaleString("en")} of `) + items.length.toLocaleString("en");
-  const none = items.length ? "None fits the filter." : `There are none${resource.namespaced && chosen ? ` in the namespace ${chosen}` : ""}.`;
+  const count =
+    (rows.length === items.length ? "" : `${rows.length.toLocaleString("en")} of `) + items.length.toLocaleString("en");
+  const none = items.length
+    ? "None fits the filter."
+    : `There are none${resource.namespaced && chosen ? ` in the namespace ${chosen}` : ""}.`;
   return html`<div class="list-page">
     <div class="row heading">
       <h1>${titleOf(resource)}</h1>
@@ -119,7 +141,7 @@ export function ListPage({ resource }) {
     </div>
     <${Tools} query=${query} hasWide=${definitions.some((column) => column.priority)} />
     ${error && html`<${Refused} resource=${resource} error=${error} />`}
-    ${rows.length > 0 && html`<${Table} ...${{ resource, rows, columns, sizes, sort, healthOf }} />`}
+    ${rows.length > 0 && html`<${Table} cell=${cellReader(definitions)} ...${{ resource, rows, columns, sizes, sort, healthOf }} />`}
     ${!rows.length && !error && html`<p class="empty card">${loaded ? none : "Loading…"}</p>`}
   </div>`;
 }

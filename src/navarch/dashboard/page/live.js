@@ -81,11 +81,22 @@ class List extends Shared {
     const { apiVersion, kind } = this.resource;
     const seen = Date.now();
     if (!this.table) return objects.map((object) => ({ ...object, apiVersion, kind }));
-    return (answer.rows ?? []).map(({ cells, object }) => ({ apiVersion, kind, metadata: object.metadata, cells, seen }));
+    return (answer.rows ?? []).map(({ cells, object }) => ({
+      apiVersion,
+      kind,
+      metadata: object.metadata,
+      cells,
+      seen,
+    }));
   }
 
   watch() {
-    const path = withQuery(this.path, { ...this.query, watch: true, resourceVersion: this.version, allowWatchBookmarks: true });
+    const path = withQuery(this.path, {
+      ...this.query,
+      watch: true,
+      resourceVersion: this.version,
+      allowWatchBookmarks: true,
+    });
     const began = Date.now();
     this.socket = socket(path, [this.table ? "table.navarch.io" : "watch.navarch.io"]);
     this.socket.onmessage = ({ data }) => this.take(JSON.parse(data));

@@ -12,7 +12,9 @@ async function takeToken() {
   const given = new URLSearchParams(location.hash.startsWith("#/") ? "" : location.hash.slice(1));
   if (!given.has("token") && !given.has("ticket")) return;
   go(`#${given.get("route") ?? "/"}`, { replace: true });
-  const exchanged = given.has("ticket") && (await request("/navarch/local/ticket", { method: "POST", bearer: given.get("ticket") }).catch(() => null));
+  const exchanged =
+    given.has("ticket") &&
+    (await request("/navarch/local/ticket", { method: "POST", bearer: given.get("ticket") }).catch(() => null));
   token.set(given.get("token") ?? exchanged?.token ?? token.value);
 }
 
@@ -39,12 +41,14 @@ function SignIn({ refused }) {
     <h1><img src="icon.svg" alt="" width="28" height="28" /> Navarch</h1>
     ${refused && html`<p class="notice failing" role="alert">The token was refused. It may have expired.</p>`}
     <p>Run <code>navarch dashboard</code>, and open the address that it prints.</p>
-    ${location.protocol === "https:" &&
-    html`<form onSubmit=${submit}>
+    ${
+      location.protocol === "https:" &&
+      html`<form onSubmit=${submit}>
       <label for="token">Or give a bearer token, such as that of <code>kubectl create token ACCOUNT</code></label>
       <input id="token" name="token" type="password" autocomplete="off" required />
       <button class="primary">Sign in</button>
-    </form>`}
+    </form>`
+    }
   </main>`;
 }
 

@@ -10,9 +10,18 @@ import { Remedy, afterName, useWhy } from "./why.js";
 const NAMED_PODS = 150; // where there are more, a pod is a small square
 const MOST = { boxes: 120, podsInBox: 300, ways: 30, troubles: 3, moreTroubles: 30 };
 const [ACROSS, CELL] = [20, 12];
-const SHAPES = { well: "h10v10h-10z", waiting: "m1 5a4 4 0 1 0 8 0a4 4 0 1 0-8 0", failing: "m5 0l5.5 10h-11z", done: "m0 3.5h10v3h-10z" };
+const SHAPES = {
+  well: "h10v10h-10z",
+  waiting: "m1 5a4 4 0 1 0 8 0a4 4 0 1 0-8 0",
+  failing: "m5 0l5.5 10h-11z",
+  done: "m0 3.5h10v3h-10z",
+};
 const OTHERS = ["deployments.apps", "statefulsets.apps", "daemonsets.apps", "jobs.batch", "persistentvolumeclaims"];
-const DOORS = ["ingresses.networking.k8s.io", "gateways.gateway.networking.k8s.io", "httproutes.gateway.networking.k8s.io"];
+const DOORS = [
+  "ingresses.networking.k8s.io",
+  "gateways.gateway.networking.k8s.io",
+  "httproutes.gateway.networking.k8s.io",
+];
 
 function useList(id, table = true) {
   const resource = resourceNamed(id);
@@ -60,7 +69,9 @@ function Way({ way, lit, pressed, onPoint, onPress }) {
 
 function Ways({ ways, shown, pinned, setPointed, setPinned }) {
   const some = atMost(ways, MOST.ways);
-  const line = (way) => html`<${Way} key=${way.key} way=${way} lit=${way === shown || shown?.services?.includes(way.key)} pressed=${way.key === pinned}
+  const line = (
+    way,
+  ) => html`<${Way} key=${way.key} way=${way} lit=${way === shown || shown?.services?.includes(way.key)} pressed=${way.key === pinned}
     onPoint=${setPointed} onPress=${() => setPinned(way.key === pinned ? "" : way.key)} />`;
   return html`<section class="ways" aria-labelledby="ways">
     <h2 id="ways">Ways in</h2>
@@ -81,8 +92,11 @@ function NamedPod({ pod: { object, name, health, cell }, lit }) {
 
 /** Shows many pods as shapes, with one path for all that look alike. It is a picture for the mouse; the box's link lists the same pods. */
 function Squares({ pods, lit }) {
-  const told = [...Map.groupBy(pods, (pod) => pod.cell("status"))].map(([status, some]) => `${some.length} ${status}`).join(", ");
-  const drawn = (number) => `M${(number % ACROSS) * CELL} ${Math.floor(number / ACROSS) * CELL}${SHAPES[pods[number].health]}`;
+  const told = [...Map.groupBy(pods, (pod) => pod.cell("status"))]
+    .map(([status, some]) => `${some.length} ${status}`)
+    .join(", ");
+  const drawn = (number) =>
+    `M${(number % ACROSS) * CELL} ${Math.floor(number / ACROSS) * CELL}${SHAPES[pods[number].health]}`;
   const alike = Map.groupBy(pods.keys(), (number) => pods[number].health + (lit?.has(pods[number]) ? " lit" : ""));
   const podAt = ({ currentTarget, clientX, clientY }) => {
     const { left, top, width } = currentTarget.getBoundingClientRect();
@@ -104,10 +118,15 @@ function Box({ box: { name, node, pods }, lit, named }) {
   const some = atMost(pods, MOST.podsInBox);
   const drawn = some.map((pod) => `${pod.key} ${pod.health} ${pod.cell("status")} ${lit?.has(pod)}`).join();
   const inside = useMemo(
-    () => (named ? html`<ul>${some.map((pod) => html`<${NamedPod} key=${pod.key} pod=${pod} lit=${lit?.has(pod)} />`)}</ul>` : html`<${Squares} pods=${some} lit=${lit} />`),
+    () =>
+      named
+        ? html`<ul>${some.map((pod) => html`<${NamedPod} key=${pod.key} pod=${pod} lit=${lit?.has(pod)} />`)}</ul>`
+        : html`<${Squares} pods=${some} lit=${lit} />`,
     [drawn, named],
   );
-  const notes = node ? [node.cell("roles"), ...node.cell("status").split(",")].filter((note) => note !== "<none>" && note !== "Ready") : [];
+  const notes = node
+    ? [node.cell("roles"), ...node.cell("status").split(",")].filter((note) => note !== "<none>" && note !== "Ready")
+    : [];
   return html`<div class="box card ${name ? (node?.health ?? "") : "nowhere"}">
     <div class="row">
       ${node && html`<${Mark} health=${node.health} />`}
@@ -147,7 +166,13 @@ function useMap() {
     const inner = serviceWays(services, pods).sort((a, b) => (a.key < b.key ? -1 : 1));
     const known = lists[2].loaded && !lists[2].error; // else every door would seem to lead nowhere
     const ways = [...(known ? doors({ ingresses, gateways, routes }, inner, namespace.value) : []), ...inner];
-    return { pods, nodes, ways, boxes: boxes(nodes, pods), troubles: troubles({ nodes, pods, ways, others: others.flat() }) };
+    return {
+      pods,
+      nodes,
+      ways,
+      boxes: boxes(nodes, pods),
+      troubles: troubles({ nodes, pods, ways, others: others.flat() }),
+    };
   }, [...lists.map((list) => list.items), ingresses, gateways, routes]);
   return { ...drawn, list: lists[0] };
 }
@@ -159,12 +184,15 @@ export function MapPage() {
   const shown = map.ways.find((way) => way.key === (pointed || pinned));
   const { loaded, error, resource } = map.list;
   const heading = html`<div class="row heading"><h1>Map</h1>${loaded && !error && html`<${Summary} nodes=${map.nodes} pods=${map.pods} />`}</div>`;
-  if (!loaded || error) return html`<div class="stack">${heading}${error ? html`<${Refused} resource=${resource} error=${error} />` : html`<p class="empty">Loading…</p>`}</div>`;
+  if (!loaded || error)
+    return html`<div class="stack">${heading}${error ? html`<${Refused} resource=${resource} error=${error} />` : html`<p class="empty">Loading…</p>`}</div>`;
   const first = `kubectl create deployment web --image=nginx --replicas=2${namespace.value && ` -n ${namespace.value}`}`;
   return html`<div class="stack map">
     ${heading} ${map.troubles.length > 0 && html`<${Troubles} found=${map.troubles} />`}
-    ${map.pods.every((pod) => pod.object.metadata.namespace === "kube-system" && !namespace.value) &&
-    html`<div class="notice row">Nothing of yours runs here yet. This starts two pods: <${Command} text=${first} /></div>`}
+    ${
+      map.pods.every((pod) => pod.object.metadata.namespace === "kube-system" && !namespace.value) &&
+      html`<div class="notice row">Nothing of yours runs here yet. This starts two pods: <${Command} text=${first} /></div>`
+    }
     <div class="plan">
       <${Ways} ways=${map.ways} ...${{ shown, pinned, setPointed, setPinned }} />
       <${Nodes} found=${map.boxes} lit=${shown?.pods && new Set(shown.pods)} named=${map.pods.length <= NAMED_PODS} />

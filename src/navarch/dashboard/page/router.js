@@ -5,7 +5,10 @@ import { Shared } from "./ui.js";
 function parse() {
   const [path, query] = location.hash.slice(1).split(/\?(.*)/);
   try {
-    return { parts: path.split("/").slice(1).filter(Boolean).map(decodeURIComponent), query: Object.fromEntries(new URLSearchParams(query)) };
+    return {
+      parts: path.split("/").slice(1).filter(Boolean).map(decodeURIComponent),
+      query: Object.fromEntries(new URLSearchParams(query)),
+    };
   } catch {
     return { parts: [path], query: {} };
   }
@@ -21,7 +24,8 @@ namespace.listeners.add(() => sessionStorage.setItem("namespace", namespace.valu
 
 export const hrefOf = (parts, query = {}) => withQuery(`#/${parts.map(encodeURIComponent).join("/")}`, query);
 export const listHref = (resource, query) => hrefOf(["list", resource.id], query);
-export const objectHref = (resource, namespace, name, query) => hrefOf(["object", resource.id, (resource.namespaced && namespace) || "-", name], query);
+export const objectHref = (resource, namespace, name, query) =>
+  hrefOf(["object", resource.id, (resource.namespaced && namespace) || "-", name], query);
 
 /** Returns the address of an object's page, or undefined where its kind is not served. */
 export function hrefTo({ apiVersion, kind, metadata }, query) {
@@ -36,4 +40,5 @@ export function go(href, { replace = false } = {}) {
 }
 
 /** Changes parameters of the present address. */
-export const setQuery = (changes) => go(hrefOf(route.value.parts, { ...route.value.query, ...changes }), { replace: true });
+export const setQuery = (changes) =>
+  go(hrefOf(route.value.parts, { ...route.value.query, ...changes }), { replace: true });

@@ -7,7 +7,15 @@ import { go, listHref, namespace, objectHref } from "./router.js";
 import { Mark, html, useLayoutEffect, useRef, useState } from "./ui.js";
 
 const SEARCHED = [
-  ...["deployments.apps", "statefulsets.apps", "daemonsets.apps", "cronjobs.batch", "jobs.batch", "services", "ingresses.networking.k8s.io"],
+  ...[
+    "deployments.apps",
+    "statefulsets.apps",
+    "daemonsets.apps",
+    "cronjobs.batch",
+    "jobs.batch",
+    "services",
+    "ingresses.networking.k8s.io",
+  ],
   ...["nodes", "namespaces", "pods", "configmaps", "secrets", "persistentvolumeclaims"],
 ];
 const MOST_KINDS = 6;
@@ -16,18 +24,32 @@ const MOST_FOUND = 30;
 function kindsFor(words) {
   const names = (resource) => [resource.id, resource.kind.toLowerCase(), ...resource.shortNames];
   const isExact = (resource) => names(resource).includes(words.join(" "));
-  const found = resources.value.filter((resource) => canBeListed(resource) && words.every((word) => names(resource).some((name) => name.startsWith(word))));
+  const found = resources.value.filter(
+    (resource) => canBeListed(resource) && words.every((word) => names(resource).some((name) => name.startsWith(word))),
+  );
   found.sort((a, b) => isExact(b) - isExact(a));
-  return found.slice(0, MOST_KINDS).map((resource) => ({ name: titleOf(resource), note: resource.apiVersion, href: listHref(resource) }));
+  return found
+    .slice(0, MOST_KINDS)
+    .map((resource) => ({ name: titleOf(resource), note: resource.apiVersion, href: listHref(resource) }));
 }
 
 function objectsFor(words, resource, { items, columns }) {
   const healthOf = judge(resource, columns);
-  const fits = ({ kind, metadata }) => words.some((word) => metadata.name.includes(word)) && words.every((word) => `${kind.toLowerCase()} ${metadata.namespace ?? ""}/${metadata.name}`.includes(word));
-  return items.filter(fits).slice(0, MOST_FOUND).map((row) => {
-    const { namespace, name } = row.metadata;
-    return { name, health: healthOf(row), note: namespace ? `${row.kind} in ${namespace}` : row.kind, href: objectHref(resource, namespace, name) };
-  });
+  const fits = ({ kind, metadata }) =>
+    words.some((word) => metadata.name.includes(word)) &&
+    words.every((word) => `${kind.toLowerCase()} ${metadata.namespace ?? ""}/${metadata.name}`.includes(word));
+  return items
+    .filter(fits)
+    .slice(0, MOST_FOUND)
+    .map((row) => {
+      const { namespace, name } = row.metadata;
+      return {
+        name,
+        health: healthOf(row),
+        note: namespace ? `${row.kind} in ${namespace}` : row.kind,
+        href: objectHref(resource, namespace, name),
+      };
+    });
 }
 
 export function Search({ onClose }) {
@@ -35,11 +57,19 @@ export function Search({ onClose }) {
   const [text, setText] = useState("");
   const [cursor, setCursor] = useState(0);
   const words = text.toLowerCase().split(/\s+/).filter(Boolean);
-  const lists = SEARCHED.map(resourceNamed).map((resource) => [resource, useLive(resource, { namespace: namespace.value, table: true })]);
-  const found = words.length ? [...kindsFor(words), ...lists.flatMap((list) => objectsFor(words, ...list))].slice(0, MOST_FOUND) : [];
+  const lists = SEARCHED.map(resourceNamed).map((resource) => [
+    resource,
+    useLive(resource, { namespace: namespace.value, table: true }),
+  ]);
+  const found = words.length
+    ? [...kindsFor(words), ...lists.flatMap((list) => objectsFor(words, ...list))].slice(0, MOST_FOUND)
+    : [];
   const chosen = Math.min(cursor, found.length - 1);
   useLayoutEffect(() => dialog.current.showModal(), []);
-  useLayoutEffect(() => void document.getElementById(`found-${chosen}`)?.scrollIntoView({ block: "nearest" }), [chosen]);
+  useLayoutEffect(
+    () => void document.getElementById(`found-${chosen}`)?.scrollIntoView({ block: "nearest" }),
+    [chosen],
+  );
   const open = ({ href }) => {
     dialog.current.close();
     onClose();
@@ -62,7 +92,10 @@ export function Search({ onClose }) {
       aria-controls="found" aria-expanded=${found.length > 0} aria-activedescendant=${found.length ? `found-${chosen}` : null} />
     <ul id="found" role="listbox" aria-label="Found" hidden=${!found.length}>
       ${found.map(
-        (each, index) => html`<li id="found-${index}" role="option" aria-selected=${index === chosen} onClick=${() => open(each)}>
+        (
+          each,
+          index,
+        ) => html`<li id="found-${index}" role="option" aria-selected=${index === chosen} onClick=${() => open(each)}>
           <span>${each.health && html`<${Mark} health=${each.health} />`}</span><b>${each.name}</b><span class="muted">${each.note}</span>
         </li>`,
       )}

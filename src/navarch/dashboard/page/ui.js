@@ -40,7 +40,10 @@ export function useAsync(work, inputs) {
   useEffect(() => {
     const control = new AbortController();
     const settle = (outcome) => control.signal.aborted || setState({ ...outcome, inputs });
-    Promise.resolve(work(control.signal)).then((value) => settle({ value }), (error) => settle({ error }));
+    Promise.resolve(work(control.signal)).then(
+      (value) => settle({ value }),
+      (error) => settle({ error }),
+    );
     return () => control.abort();
   }, inputs);
   return inputs.every((input, index) => input === state.inputs[index]) ? state : {};
@@ -59,7 +62,12 @@ export function useNow(seconds = 5) {
 /** Adds a style sheet, as in `await addStyle(new URL("object.css", import.meta.url))`. */
 export function addStyle(url) {
   return new Promise((done) => {
-    const link = Object.assign(document.createElement("link"), { rel: "stylesheet", href: url, onload: done, onerror: done });
+    const link = Object.assign(document.createElement("link"), {
+      rel: "stylesheet",
+      href: url,
+      onload: done,
+      onerror: done,
+    });
     document.head.append(link);
   });
 }
@@ -82,7 +90,8 @@ export const counted = (count, word) => `${count.toLocaleString("en")} ${word}${
 const HEALTH_WORDS = { well: "well", waiting: "waiting", failing: "not well", done: "finished" };
 
 /** Shows health by colour and by shape: "well", "waiting", "failing" or "done". */
-export const Mark = ({ health }) => html`<span class="mark ${health}" role="img" aria-label=${HEALTH_WORDS[health]}></span>`;
+export const Mark = ({ health }) =>
+  html`<span class="mark ${health}" role="img" aria-label=${HEALTH_WORDS[health]}></span>`;
 
 /** Shows an error, such as the API server's refusal. */
 export const Failure = ({ error }) => html`<p class="notice failing" role="alert">${error.message}</p>`;
@@ -90,7 +99,11 @@ export const Failure = ({ error }) => html`<p class="notice failing" role="alert
 /** Shows a command, with a button that copies it. */
 export function Command({ text }) {
   const [copied, setCopied] = useState("");
-  const copy = () => navigator.clipboard.writeText(text).then(() => setCopied(text), () => setCopied(""));
+  const copy = () =>
+    navigator.clipboard.writeText(text).then(
+      () => setCopied(text),
+      () => setCopied(""),
+    );
   return html`<span class="command">
     <code>${text}</code>
     <button class="quiet" onClick=${copy} aria-label="Copy ${text}">${copied === text ? "Copied" : "Copy"}</button>

@@ -23,7 +23,8 @@ function next() {
 /** Returns `{title, well, cause, remedy, findings}` or `{error}`, and null until there is an answer or without an object. */
 export function useWhy(object) {
   const { namespace, name, resourceVersion } = object?.metadata ?? {};
-  const path = object && withQuery("/navarch/explain", { apiVersion: object.apiVersion, kind: object.kind, namespace, name });
+  const path =
+    object && withQuery("/navarch/explain", { apiVersion: object.apiVersion, kind: object.kind, namespace, name });
   const [known, setKnown] = useState({});
   const asked = useRef(0);
   useEffect(() => {
@@ -48,12 +49,17 @@ export function useWhy(object) {
 }
 
 /** Shows a remedy: a command where it is one, else as a sentence. */
-export const Remedy = ({ text }) => (/^(kubectl|navarch) /.test(text) ? html`<${Command} text=${text} />` : html`<p class="muted">${text}</p>`);
+export const Remedy = ({ text }) =>
+  /^(kubectl|navarch) /.test(text) ? html`<${Command} text=${text} />` : html`<p class="muted remedy">${text}</p>`;
 
-/** Returns a cause as it reads beside the object's name, which it mostly begins with. */
+/** Returns a cause as it reads beside the object's name: without that name. */
 export function afterName(cause, { kind, metadata }) {
-  const name = `${kind} ${metadata.name} `;
-  return cause.startsWith(name) ? cause.slice(name.length).replace(/^./, (letter) => letter.toUpperCase()) : cause;
+  const name = metadata.name.replace(/\W/g, "\\$&");
+  const shorter = cause.replace(
+    new RegExp(`\\b(${kind}) ${name}(?![\\w-]|\\.\\w)`, "i"),
+    (_, word) => `this ${word === "Pod" ? "pod" : word}`,
+  );
+  return shorter.replace(/^this /, "This ");
 }
 
 const HEALTH = { ok: "well", failed: "failing" };
@@ -61,7 +67,10 @@ const HEALTH = { ok: "well", failed: "failing" };
 /** Says why an object is not well, and what helps; nothing where it is well. `brief`: only the cause, on one line. */
 export function Why({ object, brief = false }) {
   const answer = useWhy(object);
-  if (answer?.error) return brief || answer.error.code === 404 ? null : html`<p class="muted">No explanation: ${answer.error.message}</p>`;
+  if (answer?.error)
+    return brief || answer.error.code === 404
+      ? null
+      : html`<p class="muted">No explanation: ${answer.error.message}</p>`;
   if (!answer?.cause) return null;
   if (brief) return html`<span class="why-brief" title=${answer.cause}>${afterName(answer.cause, object)}</span>`;
   return html`<div class="why notice failing">
