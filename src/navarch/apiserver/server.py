@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING
 from navarch import __version__
 from navarch.api.scheme import kinds
 from navarch.api.well_known import LAST_USED
+from navarch.apiserver.admission.built_in import BuiltInPodProtection
 from navarch.apiserver.admission.certificates import CONFIG_MAPS, DenyListProtection
 from navarch.apiserver.admission.chain import Chain
 from navarch.apiserver.admission.cluster_settings import ClusterSettings
@@ -142,7 +143,8 @@ class ApiServer:
             of_cloud=config.cloud.admission_plugins(core.lookup) if config.cloud else (),
         )
         of_settings = [ClusterSettings(core.decide, SYSTEM.name)] if config.has_settings else []
-        core.admission.install([DenyListProtection(core.decide), *of_settings, *standard_plugins(admission)])
+        own = DenyListProtection(core.decide), BuiltInPodProtection(), *of_settings
+        core.admission.install([*own, *standard_plugins(admission)])
         operations = Operations(core.caches, core.admission, core.field_manager)
 
         self.tokens = ServiceAccountTokens(world, core.lookup, config.issuer, config.token_key_pem)

@@ -134,8 +134,10 @@ class Backends:
         """Returns a Service's EndpointSlices."""
         return self.slices.by_index("service", str(key))
 
-    def on_change(self, handler: Callable[[Key], None]) -> None:
-        """Calls `handler` with every Service that is there or has endpoints, then whenever it, or one of its slices, changes."""
+    def on_change(self, handler: Callable[[Key], None]) -> list[Callable[[], None]]:
+        """Calls `handler` with every Service that is there or has endpoints, then whenever it, or one of its slices, changes.
+
+        Returns how to unsubscribe."""
 
         def service_changed(old: Obj | None, new: Obj | None) -> None:
             if changed := new or old:
@@ -146,8 +148,7 @@ class Backends:
                 if key is not None:
                     handler(key)
 
-        self.services.add_handler(service_changed)
-        self.slices.add_handler(slice_changed)
+        return [self.services.add_handler(service_changed), self.slices.add_handler(slice_changed)]
 
 
 def _index(piece: Obj) -> Iterable[str]:

@@ -72,7 +72,9 @@ class ApiProcess:
         self.server = server
         self.store = store
         self.listener = listener
-        self._monitor = asyncio.create_task(store_monitor.monitor(server, store))
+        self.on_look: Callable[[bool], None] = lambda well: None
+        """Is told after each look at the store whether it is free of alarms."""
+        self._monitor = asyncio.create_task(store_monitor.monitor(server, store, lambda well: self.on_look(well)))
         self._extras = contextlib.AsyncExitStack()
 
     @property
@@ -253,6 +255,7 @@ class ControlPlane:
         )
         server.core.progress.components.add("controller-manager")
         running = self.controllers
+        part_logs.acts.info("%d controllers run: %s", len(running.loops), ", ".join(sorted(running.loops)))
         for metrics in (server.metrics, self._manager.metrics):
             workqueue_metrics.add(metrics, running.metrics, running.waited, running.worked)
 
@@ -263,6 +266,15 @@ class ControlPlane:
         await self.scheduler.start()
         self._scheduling.metrics.include(self.scheduler.measures.metrics)
         self._server.core.progress.components.add("scheduler")
+        part_logs.acts.info("has read the nodes and pods, and finds a node for each pod that has none")
+
+    async def restart_scheduler(self) -> None:
+        """Does nothing in a control plane that does not lead."""
+        if self.scheduler is not None:
+            self._server.core.progress.components.discard("scheduler")
+            self._scheduling.metrics.exclude(self.scheduler.measures.metrics)
+            await self.scheduler.stop()
+            await self._start_scheduler()
 
     async def stop(self) -> None:
         self._server.core.progress.components.clear()

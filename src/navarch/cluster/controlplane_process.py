@@ -14,21 +14,24 @@ import signal
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
+from navarch import __version__
 from navarch.api import features
 from navarch.apiserver.config import ApiServerConfig
 from navarch.apiserver.outbound.reverse_proxy import KubeletAccess
 from navarch.apiserver.server import ApiServer
-from navarch.cluster import hardening, kubeconfig, listen_address, pki, planes, rotation, state, twin
+from navarch.cluster import hardening, kubeconfig, listen_address, pki, planes, processes, rotation, state, twin
 from navarch.cluster.addons import classes, objects
 from navarch.cluster.addons.kubeadm_config import KubeadmConfig
 from navarch.cluster.apiserver_files import AccessFiles, with_front_proxy
 from navarch.cluster.component_server import Serving
-from navarch.cluster.config import NODE_PORT_RANGE, ClusterConfig
+from navarch.cluster.config import EMBEDDED, NODE_PORT_RANGE, ClusterConfig
 from navarch.cluster.controlplane import ApiProcess, ControlPlane, ServingConfig, done_before
-from navarch.cluster.leadership import lead, loss_ungrouped, until_lost
+from navarch.cluster.leadership import LEASE, lead, loss_ungrouped, until_lost
 from navarch.cluster.own_store import open_own
 from navarch.history import config as history
 from navarch.host.files import exclusively
+from navarch.host.part_logs import API_SERVER, CLOUD, CONTROLLERS, SCHEDULER, STORE, acting_as, acts
+from navarch.host.parts import Parts
 from navarch.http.tls import TlsConfig
 from navarch.machinery.clock import RealWorld
 from navarch.node import renumbering
@@ -93,11 +96,16 @@ class ControlPlaneProcess:
         with exclusively(config.pki):  # the first to come makes the key of Secrets
             self._server_config = server_config(config, self._paths, number)
         self._hangup = asyncio.Event()
+        self._parts: Parts
 
     async def run(self, stop_event: asyncio.Event) -> None:
         """Serves until the event is set."""
         config, pair = self._config, self._paths.apiserver
         asyncio.get_running_loop().add_signal_handler(signal.SIGHUP, self._hangup.set)
+        names = API_SERVER, CONTROLLERS, SCHEDULER, CLOUD, *([STORE] if config.store == EMBEDDED else [])
+        self._parts = parts = Parts(config.layout.run, processes.PLANES[self._number - 1], names, {"store-": STORE})
+        await parts.start()
+        acts.info("Navarch %s starts, and serves Kubernetes %s", __version__, config.kubernetes_version)
         listen_address.hold_address(config.spec)
         serving = ServingConfig(
             host=listen_address.addresses(config),
@@ -109,13 +117,21 @@ class ControlPlaneProcess:
         )
         address = config.own_etcd(self._number) if config.has_own_etcd else config.store_address
         store = await open_own(address, self._paths.ca_cert.read_bytes(), self._world, config.is_isolated)
+        if config.store == EMBEDDED:
+            with acting_as(STORE):
+                acts.info(
+                    "the store is SQLite, with etcd's model: %s is sound, at revision %d", address, store.revision
+                )
         api = await ApiProcess.start(serving, self._server_config, store, self._world, self._publish)
         log.info("API server ready at port %d", api.port)
+        parts.set_ready(API_SERVER, STORE)
+        api.on_look = lambda well: parts.set_ready(STORE, ready=well)
         plane = ControlPlane(api.server)
         try:
             with loss_ungrouped():
                 await done_before(stop_event, self._serve(api, plane))
         finally:
+            parts.stop()
             await plane.stop()
             await api.stop()
 
@@ -137,7 +153,16 @@ class ControlPlaneProcess:
             if self._server_config.isolated:  # controllers would evict the pods of nodes that cannot come
                 await until_lost(api.store)
             else:
+                if config.store != EMBEDDED:
+                    self._stand_by()
                 await lead(api.server, api.store, lambda: self._lead(api, plane), identity=config.plane_name(number))
+
+    def _stand_by(self) -> None:
+        """Those that wait for the lead are ready, as upstream's are."""
+        for part in (CONTROLLERS, SCHEDULER, CLOUD):
+            with acting_as(part):
+                acts.info("waits until this control plane holds the Lease kube-system/%s", LEASE)
+        self._parts.set_ready(CONTROLLERS, SCHEDULER, CLOUD)
 
     async def _serve_components(self, plane: ControlPlane) -> None:
         paths, ports = self._paths, self._ports
@@ -153,16 +178,21 @@ class ControlPlaneProcess:
             spec, paths.ca_cert.read_text(), signing=paths.authority(), more=self._own_controllers(api.server)
         )
         if spec.aws is None:
-            await self._start_cloud(plane)
+            with acting_as(CLOUD):
+                await self._start_cloud(plane)
+        self._parts.set_ready(CONTROLLERS, SCHEDULER, CLOUD)
+        self._parts.alone[SCHEDULER] = plane.restart_scheduler
         gc.collect()
         gc.freeze()
         log.info("controllers and scheduler run")
         async with asyncio.TaskGroup() as tasks:
             tasks.create_task(classes.give_gateway_class(api.server.system, self._world))
-            tasks.create_task(self._run_ingress(plane))
+            with acting_as(CONTROLLERS):
+                tasks.create_task(self._run_ingress(plane))
             if spec.aws:
                 tasks.create_task(classes.give_alb_classes(api.server.system, self._world))
-                tasks.create_task(self._run_aws(api, plane))
+                with acting_as(CLOUD):
+                    tasks.create_task(self._run_aws(api, plane))
 
     async def _keep_fresh(self, api: ApiProcess, plane: ControlPlane, settings: KubeadmConfig) -> None:
         node = self._config.nodes[0]
@@ -181,6 +211,7 @@ class ControlPlaneProcess:
 
     def _own_controllers(self, server: ApiServer) -> list[Entry]:
         """Returns the controllers that only a real cluster has. They are imported while the API server answers already."""
+        from navarch.cluster.addons.daemon_sets import AddonDaemonSetController
         from navarch.cluster.addons.definitions import DefinitionController, built_in
         from navarch.cluster.addons.services import AddonServiceController
         from navarch.controllers.certificates.serving_approver import Reserved, ServingApprovingController
@@ -194,6 +225,7 @@ class ControlPlaneProcess:
         return [
             Entry(DefinitionController(built_in(on_aws=bool(spec.aws)), self._world), objects.ADDON_MANAGER, 1),
             Entry(AddonServiceController(spec, first, self._world), objects.ADDON_MANAGER),
+            Entry(AddonDaemonSetController(self._world), objects.ADDON_MANAGER, 1),
             Entry(ServingApprovingController(reserved), objects.ADDON_MANAGER, 1),
         ]
 
@@ -208,6 +240,7 @@ class ControlPlaneProcess:
         for loop in manager.loops(provider, config.spec.pod_cidrs, plane.client_for, running.informers, world):
             running.loops[loop.name] = loop
             await loop.start()
+        acts.info("there is no cloud: load balancers get their addresses from the cluster's own ranges")
 
     async def _run_aws(self, api: ApiProcess, plane: ControlPlane) -> None:
         from navarch.cluster.aws import wiring

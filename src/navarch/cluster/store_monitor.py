@@ -25,14 +25,21 @@ TURN = f"{OWN}defragmented"
 """The key that has the time of the last."""
 
 
-async def monitor(server: ApiServer, store: Store) -> None:
-    """Runs until it is cancelled, where the engine needs any care."""
+async def monitor(server: ApiServer, store: Store, tell: Callable[[bool], None]) -> None:
+    """Runs until it is cancelled, where the engine needs any care. `tell` hears whether the store is well."""
     if maintenance := maintenance_of(store):
-        await StoreMonitor(server, store, maintenance).run()
+        await StoreMonitor(server, store, maintenance, tell).run()
 
 
 class StoreMonitor:
-    def __init__(self, server: ApiServer, store: Store, maintenance: Maintenance) -> None:
+    def __init__(
+        self,
+        server: ApiServer,
+        store: Store,
+        maintenance: Maintenance,
+        tell: Callable[[bool], None] = lambda well: None,
+    ) -> None:
+        self._tell = tell
         self._progress, self._world, self._store, self._maintenance = (
             server.core.progress,
             server.world,
@@ -89,6 +96,7 @@ class StoreMonitor:
         for name in {alarm.name for alarm in self._health.alarms} - {alarm.name for alarm in alarms}:
             log.warning("store alarm %s is over", name)
         self._health, self._progress.alarms = Health(found.replicas, alarms), alarms
+        self._tell(not alarms)
 
     async def verify(self) -> None:
         """Goes on while there is damage, so that the alarm ends soon after the repair."""

@@ -33,6 +33,7 @@ from navarch.controlloop.plan import (
     Update,
     describe,
 )
+from navarch.host.part_logs import acts
 from navarch.machinery.clock import World
 from navarch.machinery.errors import StatusError
 from navarch.machinery.types import Key, Obj, key_of
@@ -83,6 +84,19 @@ def is_conflict(error: Exception) -> bool:
 def is_terminating_namespace(error: Exception) -> bool:
     causes = ((isinstance(error, StatusError) and error.details) or {}).get("causes") or ()
     return any(cause.get("reason") == "NamespaceTerminating" for cause in causes)
+
+
+def _deed(action: Action, name: str) -> str:
+    """Says for the log what has come or gone. Mere changes would be too many."""
+    match action:
+        case Create(resource, obj):
+            return f"created {resource.plural} {Key(obj['metadata'].get('namespace', ''), name)}"
+        case Delete(resource, key):
+            return f"deleted {resource.plural} {key}"
+        case Evict(pod):
+            return f"evicted pods {key_of(pod)}"
+        case _:
+            return ""
 
 
 class Executor:
@@ -144,6 +158,8 @@ class Executor:
             if report is not None and not is_terminating_namespace(error):
                 self._tell(report, "Warning", report.failed, error=str(error))
             return error
+        if name and acts.isEnabledFor(logging.INFO) and (deed := _deed(action, name)):
+            acts.info("%s: %s", getattr(self._controller, "name", "controller"), deed)
         if report is not None and name:
             self._tell(report, "Normal", report.done, name=name)
         return None

@@ -11,6 +11,8 @@ from typing import Any
 
 from navarch.dns.metrics import Measures
 from navarch.dns.resolver import Answer, Pending, Resolver
+from navarch.host.part_cpu import counted
+from navarch.host.part_logs import DNS
 from navarch.machinery.clock import World
 
 PENDING_EACH = 250
@@ -79,7 +81,7 @@ class Listeners:
                 udp.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, RECEIVE_BYTES)
                 udp.setblocking(False)
                 udp.bind((address, port))
-                loop.add_reader(udp.fileno(), self._read, udp)
+                loop.add_reader(udp.fileno(), counted(DNS, self._read), udp)
                 opened.callback(loop.remove_reader, udp.fileno())
             self._open = opened.pop_all()
         return port

@@ -25,21 +25,26 @@ class WatchedObjects:
         self._services.add_index(INDEX, _cluster_ips)
         self._slices.add_index(INDEX, addresses_of)
         self._handler: Callable[[], None] = lambda: None
+        self._unsubscribe: list[Callable[[], None]] = []
         self.informers = [self._services, self._slices, self._namespaces]
 
     def watch_pods(self) -> None:
         """Makes `has_pod` work. Few clusters need it, and pods are many."""
         if (pods := self._factory[PODS]) not in self.informers:
             pods.add_index(INDEX, pod_ips)
-            pods.add_handler(lambda old, new: self._handler())
+            self._unsubscribe.append(pods.add_handler(lambda old, new: self._handler()))
             self.informers.append(pods)
 
     def on_change(self, handler: Callable[[], None]) -> None:
         """Calls `handler` whenever a name may lead elsewhere."""
         self._handler = handler
         for informer in self.informers:
-            informer.add_handler(lambda old, new: handler())
+            self._unsubscribe.append(informer.add_handler(lambda old, new: handler()))
             informer.synced.add_done_callback(lambda _: handler())
+
+    def close(self) -> None:
+        for remove in self._unsubscribe:
+            remove()
 
     @property
     def synced(self) -> bool:

@@ -22,6 +22,7 @@ from navarch.dns.objects import WatchedObjects
 from navarch.dns.resolver import Resolver
 from navarch.dns.upstream import ResolvConf, Upstream
 from navarch.host.files import WatchedFiles, write_atomically
+from navarch.host.part_logs import acts
 from navarch.http.messages import Request, Response
 from navarch.http.server import Limits, Server, serve
 from navarch.machinery.clock import Timer, World
@@ -79,6 +80,8 @@ class DnsServer:
                 self._follow(config.last_good.read_text())
 
     async def start(self) -> None:
+        if self._config.last_good and all(informer.synced.done() for informer in self._objects.informers):
+            await self.listen()  # a restart leaves no gap
         self._config_maps.add_handler(lambda old, new: self._reload(new))
         self._config_maps.start()
         self._informers.start()
@@ -97,6 +100,7 @@ class DnsServer:
         if config.box_records:
             self._follow_box(config.box_records, WatchedFiles(config.box_records), first=True)
         self.port = await self._listeners.listen(config.addresses, config.port)
+        acts.info("answers for %s at %s, port %d", config.domain, ", ".join(config.addresses), self.port)
         if config.metrics_port:
             self._metrics = await serve(self._told, list(config.addresses), config.metrics_port, limits=METRICS_LIMITS)
 
@@ -105,6 +109,7 @@ class DnsServer:
             self._box_timer.cancel()
         await self._config_maps.stop()
         await self._listeners.close()
+        self._objects.close()
         self._resolver.upstream.close()
         if self._metrics:
             await self._metrics.close(0)
@@ -132,6 +137,7 @@ class DnsServer:
             self._measures.reload_failed()
             self._warn("InvalidCorefile", f"data.Corefile: {error}. The last good Corefile stays in force")
             return
+        acts.info("the Corefile of ConfigMap %s/%s is in force", corefile.NAMESPACE, corefile.NAME)
         if ignored:
             more = f"; and {len(ignored) - 8} more" if len(ignored) > 8 else ""
             lines = "; ".join(map(str, ignored[:8])) + more

@@ -31,6 +31,9 @@ BY_LOGGER = {
 """Code that belongs to one part, whoever has called it."""
 ACTING: ContextVar[str] = ContextVar("part", default="")
 """The part on whose behalf shared code runs; empty for the process's main part."""
+acts = logging.getLogger("navarch.acts")
+"""Tells what the parts do. It is silent except in a cluster's own processes, whose logs are files that are kept short."""
+acts.setLevel(logging.WARNING)
 HEAD = re.compile(rb"(\d{4}-\d\d-\d\dT[\d:.]{12}Z) ([DIWEC]) (\S+) ")
 
 

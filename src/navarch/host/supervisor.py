@@ -57,6 +57,10 @@ class Process:
         process = Process.of(int(pid))
         return process if process and process.start_time == start_time else None
 
+    def age(self) -> float:
+        """Returns the seconds since it started."""
+        return time.clock_gettime(time.CLOCK_BOOTTIME) - int(self.start_time) / os.sysconf("SC_CLK_TCK")
+
     def write(self, pid_file: Path) -> None:
         write_atomically(pid_file, f"{self.pid} {self.start_time}", 0o644)
 

@@ -193,7 +193,7 @@ def _context(basis: _Basis, claims: ClaimManager, attached: CsiVolumes) -> tuple
         other_pods=workers.other_pods,
         freed=workers.freed,
     )
-    return context, Extras(probes.counts, volumes.claims, lambda: configuration(config, basis.socket))
+    return context, Extras(probes.counts, volumes.claims, lambda: configuration(config, basis.socket), config.stand_ins)
 
 
 def _dns(config: KubeletConfig) -> NodeDns:

@@ -27,6 +27,7 @@ from navarch.kubelet.interfaces import ContainerMounts, Emit, Probes, RunHook, V
 from navarch.kubelet.referenced_objects import Sources
 from navarch.kubelet.runtime_cache import RuntimeCache
 from navarch.kubelet.shutdown_periods import Step
+from navarch.kubelet.stand_ins import StandIns
 from navarch.kubelet.status_writer import StatusWriter
 from navarch.kubelet.user_namespaces import UserNamespaces
 from navarch.machinery.clock import World
@@ -138,6 +139,8 @@ class KubeletConfig:
     image_makers: Mapping[str, Callable[[bool], None]] = field(default_factory=dict)
     """Images that the node makes itself. Told whether the runtime has it, a maker brings its image up to date; it blocks,
     and raises RuntimeError or OSError."""
+    stand_ins: StandIns | None = None
+    """The pods that get no containers, and whose status is somebody else's to write."""
     secure_sandbox: Callable[[Obj, Sequence[str], str], Awaitable[None]] | None = None
     """Given a pod, its addresses and the path of its network namespace, waits until its network policies hold. No
     container starts before. Raises OSError."""

@@ -139,7 +139,13 @@ class Kubelet:
         if new is not None:
             self._registration.observed(new)
 
+    def _own(self, pod: Obj | None) -> Obj | None:
+        """Returns a pod unless it only stands for something."""
+        stand_ins = self._config.stand_ins
+        return None if pod and stand_ins and stand_ins.claims(pod) else pod
+
     def _pod_changed(self, old: Obj | None, new: Obj | None) -> None:
+        old, new = self._own(old), self._own(new)
         if old is not None and new is None and is_mirror(old):
             self._mirror_gone(old)
             return
@@ -167,7 +173,7 @@ class Kubelet:
     def _take_begun(self) -> None:
         """Pods that have their share of the node come before those that want one."""
         for pod in self._pods.list():
-            if not is_mirror(pod) and self._has_begun(pod):
+            if self._own(pod) and not is_mirror(pod) and self._has_begun(pod):
                 self._take(pod)
         for worker in self._workers.values():
             if worker.occupies:  # the policy may be newer than the pod

@@ -10,7 +10,8 @@ from typing import Any, NamedTuple
 from navarch import KUBERNETES_VERSION
 from navarch.kubelet.cgroup_usage import Details, DiskUse, Interface, Usage
 from navarch.kubelet.metrics import Measures, plugin_of
-from navarch.kubelet.stats import PodUse, Stats, machine_memory, machine_usage
+from navarch.kubelet.stand_ins import PartUse
+from navarch.kubelet.stats import ContainerUse, PodUse, Stats, machine_memory, machine_usage
 from navarch.machinery.metrics import Collected, Labels, Metrics, add_process
 from navarch.machinery.types import Obj
 
@@ -30,9 +31,9 @@ OF_POD: Labels = ("namespace", "pod")
 OF_CONTAINER: Labels = ("container", "namespace", "pod")
 
 
-def resource(stats: Stats, pods: Sequence[Obj], runtime: Any) -> str:
+def resource(stats: Stats, pods: Sequence[Obj], runtime: Any, parts: Sequence[PartUse] = ()) -> str:
     machine = machine_usage()
-    found = list(stats.pods(pods, runtime))
+    found = [*stats.pods(pods, runtime), *map(_as_pod, parts)]
     containers = [((c.name, *_pod(use.pod)), c) for use in found for c in use.containers]
     of_pods = [(_pod(use.pod), use.usage) for use in found]
     cpu, memory = "Cumulative cpu time consumed by the", "Current working set of the"
@@ -53,6 +54,12 @@ def resource(stats: Stats, pods: Sequence[Obj], runtime: Any) -> str:
         ("resource_scrape_error", "gauge", "1 if there was an error while getting container metrics, 0 otherwise", (),
          [(whole, 0)]),
     ])  # fmt: skip
+
+
+def _as_pod(part: PartUse) -> PodUse:
+    """Fills in the two figures that /metrics/resource has."""
+    usage, (container,) = Usage(int(part.seconds * NANO), 0, part.memory, 0, 0, 0, 0), part.pod["spec"]["containers"]
+    return PodUse(part.pod, "", usage, (), [ContainerUse(container["name"], "", "", part.started, usage)])
 
 
 def _pod(pod: Obj) -> Labels:

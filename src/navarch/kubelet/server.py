@@ -10,6 +10,7 @@ from urllib.parse import urlsplit
 
 import orjson
 
+from navarch.api import built_in
 from navarch.http.client import Pool, relay
 from navarch.http.messages import Request, Response
 from navarch.http.server import Server, serve
@@ -20,6 +21,7 @@ from navarch.kubelet.auth import Access, Visitor
 from navarch.kubelet.cri import Cri, CriError
 from navarch.kubelet.logs import LogOptions
 from navarch.kubelet.runtime_state import Container, PodRuntime
+from navarch.kubelet.stand_ins import StandIns
 from navarch.kubelet.stats import Stats
 from navarch.kubelet.streams import port_forward, remote_command
 from navarch.kubelet.streams.port_forward import Refused
@@ -58,6 +60,7 @@ class Extras(NamedTuple):
     """(namespace, claim, path) of the persistent volumes in use."""
     configuration: Callable[[], Obj]
     """The KubeletConfiguration that is in force."""
+    stand_ins: StandIns | None = None
 
 
 class KubeletServer:
@@ -141,8 +144,12 @@ class KubeletServer:
 
     async def _pods(self, request: Request, parts: list[str]) -> Response:
         items = [pod for pod in self._node.pods() if parts[0] == "pods" or self._runs(pod)]
+        items += self._standing_in()
         body = {"kind": "PodList", "apiVersion": "v1", "metadata": {}, "items": items}
         return Response(200, orjson.dumps(body))
+
+    def _standing_in(self) -> Sequence[Obj]:
+        return self._extras.stand_ins.pods() if self._extras.stand_ins else ()
 
     def _runs(self, pod: Obj) -> bool:
         return any(run.running for run in self._node.runtime(pod["metadata"]["uid"]).all())
@@ -172,7 +179,8 @@ class KubeletServer:
         node, stats = self._node, self._stats
         match parts[1:]:
             case ["resource"]:
-                text = await asyncio.to_thread(node_metrics.resource, stats, list(node.pods()), node.runtime)
+                uses = await self._extras.stand_ins.uses() if self._extras.stand_ins else ()
+                text = await asyncio.to_thread(node_metrics.resource, stats, list(node.pods()), node.runtime, uses)
             case ["cadvisor"]:
                 now = self._world.now()
                 text = await asyncio.to_thread(node_metrics.cadvisor, stats, list(node.pods()), node.runtime, now)
@@ -189,7 +197,7 @@ class KubeletServer:
     # -- which container
 
     def _pod(self, namespace: str, name: str) -> Obj:
-        for pod in self._node.pods():
+        for pod in (*self._node.pods(), *self._standing_in()):
             meta = pod["metadata"]
             if (meta["namespace"], meta["name"]) == (namespace, name):
                 return pod
@@ -204,7 +212,12 @@ class KubeletServer:
             raise Refused(404, f'container "{name}" not found in pod "{parts[2]}"\n')
         return pod, name
 
+    def _refuse_stand_in(self, pod: Obj) -> None:
+        if self._extras.stand_ins and self._extras.stand_ins.claims(pod):
+            raise Refused(400, built_in.no_container(built_in.part_named(pod), self._node.name))
+
     def _running(self, pod: Obj, name: str) -> Container:
+        self._refuse_stand_in(pod)
         run = self._node.runtime(pod["metadata"]["uid"]).latest(name)
         if run is None or not run.running:
             raise Refused(500, f'unable to upgrade connection: container not found ("{name}")')
@@ -214,10 +227,16 @@ class KubeletServer:
 
     async def _logs(self, request: Request, parts: list[str]) -> Response:
         pod, name = self._target(parts, 4)
-        uid = pod["metadata"]["uid"]
-        run = self._run_of_log(pod, name, request.param("previous") == "true")
-        path = self._log_path(pod, name, run.attempt)
+        uid, previous = pod["metadata"]["uid"], request.param("previous") == "true"
         options = _log_options(request, self._world.now())
+        if (stand_ins := self._extras.stand_ins) and stand_ins.claims(pod):
+            try:
+                pieces = stand_ins.log(pod, options, previous)
+            except logs.NoLog as error:
+                raise Refused(400, str(error)) from None
+            return Response(200, content_type="text/plain", stream=lambda out: pour(pieces, out))
+        run = self._run_of_log(pod, name, previous)
+        path = self._log_path(pod, name, run.attempt)
         if not path.exists():
             raise Refused(400, f"unable to retrieve container logs for containerd://{run.id}")
 
@@ -274,7 +293,10 @@ class KubeletServer:
 
     async def _network(self, namespace: str, name: str) -> tuple[str, str]:
         """Returns the id of a pod's sandbox, and the path of its network namespace."""
-        sandbox = self._node.runtime(self._pod(namespace, name)["metadata"]["uid"]).sandbox
+        pod = self._pod(namespace, name)
+        if pod in self._standing_in():
+            return "", "/proc/self/ns/net"
+        sandbox = self._node.runtime(pod["metadata"]["uid"]).sandbox
         if sandbox is None:
             raise Refused(500, f"sandbox of pod {name} is not running")
         return sandbox.id, await self._cri.sandbox_network(sandbox.id) or "/proc/self/ns/net"

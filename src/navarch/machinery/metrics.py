@@ -169,6 +169,9 @@ class Metrics:
         """Shows another set's metrics as well, those too that it gets later."""
         self._others.append(other)
 
+    def exclude(self, other: Metrics) -> None:
+        self._others.remove(other)
+
     def _all(self) -> dict[str, Metric]:
         found = dict(self._metrics)
         for other in self._others:

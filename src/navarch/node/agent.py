@@ -9,18 +9,20 @@ from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import replace
 
+from navarch.api import built_in
 from navarch.api.storage.migration import EBS_DRIVER
 from navarch.api.well_known import ENVOY_IMAGE
 from navarch.client.http import HttpClient
 from navarch.client.informer import InformerFactory
-from navarch.client.resources import NODES
+from navarch.client.resources import NODES, PODS
 from navarch.cloud.nocloud.announcer import Announcer, AnnouncerConfig
 from navarch.controlloop.loop import ControllerLoop
 from navarch.dns import box_names
 from navarch.dns.server import DnsConfig, DnsServer
-from navarch.host import hostname
+from navarch.host import hostname, part_logs
 from navarch.host.daemon import Agent, run_agent
 from navarch.host.files import WatchedFiles
+from navarch.host.parts import Parts
 from navarch.host.supervisor import Process
 from navarch.http.tls import TlsConfig
 from navarch.kubelet import configuration, credential_providers
@@ -43,9 +45,13 @@ from navarch.node.gateway import Gateway
 from navarch.node.identity import IdentityFiles
 from navarch.node.launch import Launch
 from navarch.node.layout import MachineLayout
+from navarch.node.machine_parts import MachineParts
 from navarch.node.membership import MembershipController
 from navarch.node.node_paths import CONTAINER_LOGS, KUBELET, POD_LOGS
+from navarch.node.part_pods import PartPodController
+from navarch.node.part_status import NODE
 from navarch.node.registry import OwnRegistry
+from navarch.node.restartable import Restartable
 from navarch.node.trust import Trust
 from navarch.proxy.proxy import Proxy, ProxyConfig
 
@@ -59,6 +65,7 @@ CLUSTERS_OWN = {"cgroupDriver", "cgroupRoot", "clusterDNS", "clusterDomain", "po
 API_RETRY_SECONDS = 0.1
 DNS_SECONDS = 2.0
 """How long DNS waits for the API server, before it serves the names that it can without."""
+PARTS = part_logs.KUBELET, part_logs.NETWORK, part_logs.PROXY, part_logs.DNS
 SHIMS_SECONDS = 30.0
 """How often shims are looked after."""
 
@@ -183,7 +190,12 @@ class Node:
             CertificateManager(files.serving, config.name, client, world, addresses=node_ips),
         )
         policies = Enforcer(enforcer_config(config), client, informers, world)
-        settings = replace(kubelet_config(config, node_ips), secure_sandbox=policies.admit)
+        self._runs = Parts(layout.run, NODE, PARTS, {"proxy": part_logs.PROXY})
+        pods = informers.informer(PODS, field_selector=f"spec.nodeName={config.name}")
+        self._shown = shown = MachineParts(layout, pods, planes=config.launch is None)  # EKS shows no control plane
+        settings = kubelet_config(config, node_ips)
+        labels = {**settings.labels, built_in.NODE_LABEL: "true"}
+        settings = replace(settings, secure_sandbox=policies.admit, stand_ins=shown, labels=labels)
         serving = TlsConfig(certificate=files.serving, key=files.serving)
         self.kubelet = build(
             settings,
@@ -200,14 +212,16 @@ class Node:
         if config.spec.aws:
             self.kubelet.csi.add_built_in(EBS_DRIVER, EbsNode(lambda: informers[NODES].get("", config.name)))
         self._network = PodNetwork(config.network(node_ips), client, informers, world)
-        proxy = Proxy(proxy_config(config, node_ips), client, informers, world)
-        self._network.on_silent_nodes(proxy.set_silent_nodes)
+        self._silent = frozenset[str]()
+        self._proxy = proxy = Restartable(part_logs.PROXY, lambda: self._new_proxy(node_ips), self._runs)
+        self._network.on_silent_nodes(self._set_silent_nodes)
         announcing = AnnouncerConfig(node_name=config.name, pool=config.spec.announced, table=layout.table)
         announcer = Announcer(announcing, client, informers, world)
         self._network.on_silent_nodes(announcer.set_silent_nodes)
-        self._dns = DnsServer(dns_config(config, node_ips), client, informers, world)
         registry = OwnRegistry(config, informers, world)
         self.kubelet.server.guests["v2"] = registry.serve_node
+        dns = dns_config(config, node_ips)
+        self._dns = Restartable(part_logs.DNS, lambda: DnsServer(dns, client, informers, world), self._runs)
         self._parts: list[Agent] = [
             registry,
             self.kubelet,
@@ -217,6 +231,7 @@ class Node:
             announcer,
             self._dns,
             ControllerLoop(LocalProvisioner((config.name,), layout.volumes), client, informers, world, concurrency=2),
+            ControllerLoop(PartPodController(shown, config.name, node_ips, world), client, informers, world),
             *([Gateway(config, node_ips, world)] if config.link_cidrs else []),
         ]
         self._membership = ControllerLoop(
@@ -225,8 +240,20 @@ class Node:
         self._node_ips = node_ips
         self._tasks: list[asyncio.Task[None]] = []
 
+    def _new_proxy(self, node_ips: tuple[str, ...]) -> Proxy:
+        proxy = Proxy(proxy_config(self._config, node_ips), self._client, self._informers, self._world)
+        proxy.set_silent_nodes(self._silent)
+        proxy.on_sync = lambda worked: self._runs.set_ready(part_logs.PROXY, ready=worked)
+        return proxy
+
+    def _set_silent_nodes(self, names: frozenset[str]) -> None:
+        self._silent = names
+        self._proxy.now.set_silent_nodes(names)
+
     async def start(self) -> None:
         layout = self._config.layout
+        await self._runs.start()
+        await self._shown.start()
         if self._config.spec.hardened:
             hardening.close_files(layout)
         if aws := self._config.spec.aws:
@@ -252,7 +279,8 @@ class Node:
         """Pods, rules and addresses stay as they are."""
         for task in self._tasks:
             task.cancel()
-        for part in (self._membership, *self._parts, self._informers):
+        self._runs.stop()
+        for part in (self._membership, *self._parts, self._shown, self._informers):
             await part.stop()
         await self._client.close()
 
@@ -270,7 +298,8 @@ class Node:
     async def _serve_dns_if_late(self, api: asyncio.Task[None]) -> None:
         await asyncio.wait([api], timeout=DNS_SECONDS)
         if not api.done():
-            await self._dns.listen()
+            with part_logs.acting_as(part_logs.DNS):
+                await self._dns.now.listen()
 
     async def _follow_address(self) -> None:
         await renumbering.wait(self._config, self._node_ips, self._world)

@@ -19,6 +19,7 @@ from navarch.client.counted import RequestCounts, counted
 from navarch.client.informer import InformerFactory
 from navarch.client.interface import Client
 from navarch.controlloop.event_recorder import Recorder
+from navarch.host.part_logs import acts
 from navarch.kernel.canary import Canary
 from navarch.machinery.clock import World
 from navarch.machinery.names import parse_cidr
@@ -82,6 +83,11 @@ def _with(settings: Settings, asked: kube_proxy.ProxySettings) -> Settings:
     return settings._replace(masquerade_all=asked.masquerade_all, node_port_ranges=ranges)
 
 
+def _named(observed: Sequence[Observed]) -> str:
+    names = ", ".join(f"{each.owner.kind} {each.owner.key}" for each in observed[:3])
+    return names + (f" and {len(observed) - 3} more" if len(observed) > 3 else "")
+
+
 class Proxy:
     """A node's service proxy. `start()` returns once the first complete rules are in the kernel."""
 
@@ -113,6 +119,9 @@ class Proxy:
         self._tasks: list[asyncio.Task[None]] = []
         self._settings = kube_proxy.ProxySettings()
         self._config_maps = InformerFactory(client, world)
+        self._unsubscribe: list[Callable[[], None]] = []
+        self.on_sync: Callable[[bool], None] = lambda worked: None
+        """Is told after each try whether the kernel has the rules."""
 
     async def start(self) -> None:
         config = self._config
@@ -123,13 +132,16 @@ class Proxy:
             await self._follow_config_map()
         for cidr in config.pod_cidrs:
             self._add_table(cidr)
-        self._nodes.add_handler(self._node_changed)
-        self._service_cidrs.add_handler(lambda old, new: self._wake())
-        self._backends.on_change(self._service_changed)
-        self._backends.slices.add_handler(self._slice_changed)
+        self._unsubscribe = [
+            self._nodes.add_handler(self._node_changed),
+            self._service_cidrs.add_handler(lambda old, new: self._wake()),
+            *self._backends.on_change(self._service_changed),
+            self._backends.slices.add_handler(self._slice_changed),
+        ]
         self._triggers.clear()
         if config.host_ports:
-            self._owners["Pod"].add_handler(self._pod_changed)
+            self._unsubscribe.append(self._owners["Pod"].add_handler(self._pod_changed))
+        acts.info("keeps the rules of Services in the nftables table %s", config.table)
         await self._sync()
         sysctls.tune_conntrack(self._settings.conntrack)  # the rules have made the kernel follow connections
         asked = self._settings.metrics_address
@@ -143,6 +155,8 @@ class Proxy:
     async def stop(self) -> None:
         """Stops following changes. The rules stay, so that Services go on while the node's process restarts."""
         await self._config_maps.stop()
+        for remove in self._unsubscribe:
+            remove()
         for canary in self._canaries:
             canary.stop()
         for task in self._tasks:
@@ -233,7 +247,9 @@ class Proxy:
         while await self._changed.wait():
             try:
                 await self._sync()
+                self.on_sync(True)
             except Exception:
+                self.on_sync(False)
                 log.exception("the rules could not be changed; all are written anew")
                 self.health.failed()
                 await self._world.sleep(RETRY_SECONDS)
@@ -257,6 +273,8 @@ class Proxy:
         if self._has_host_ports:
             sysctls.route_localnet(self._config.bridge)
         self.health.updated(time.monotonic() - started, triggers)
+        if observed:
+            acts.info("the rules follow %s (%.0f ms)", _named(observed), (time.monotonic() - started) * 1000)
         for key, message in (await self._servers.sync(dict(self._checks))).items():
             self._warn(Owner("Service", key), "FailedToStartServiceHealthcheck", message)
 

@@ -10,6 +10,7 @@ from navarch.api.scheduling.podgroup import scheduled_condition
 from navarch.client import resources
 from navarch.client.interface import Client
 from navarch.controlloop.event_recorder import Recorder
+from navarch.host.part_logs import acts
 from navarch.machinery.clock import World, rfc3339
 from navarch.machinery.errors import StatusError
 from navarch.machinery.types import Obj
@@ -43,6 +44,7 @@ class ApiWriter:
         self.bound(info, node)
 
     def bound(self, info: PodInfo, node: str) -> None:
+        acts.info("pod %s goes to node %s", info.key, node)
         note = f"Successfully assigned {info.key} to {node}"
         self._recorder.emit(info.obj, "Normal", "Scheduled", note, "Binding")
 
@@ -54,6 +56,7 @@ class ApiWriter:
         status: dict[str, Any] = {}
         condition = _condition(pod, "PodScheduled")
         if condition.get("message") != message or condition.get("reason") != reason:
+            acts.info("pod %s/%s has to wait: %s", pod["metadata"]["namespace"], pod["metadata"]["name"], said)
             status["conditions"] = [self._condition(pod, "PodScheduled", "False", reason, message)]
         if nominated is not None and nominated != ((pod.get("status") or {}).get("nominatedNodeName") or ""):
             status["nominatedNodeName"] = nominated or None

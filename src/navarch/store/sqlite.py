@@ -404,6 +404,7 @@ class SqliteStore:
     def _compaction_done(self, freed: int) -> None:
         self._compacting = False
         self._history_bytes -= freed
+        log.info("compacted: revisions before %d are gone, and %d bytes are free again", self._compacted, freed)
 
     def _history_limit(self) -> int:
         return max(self.live_bytes // 2, MIN_HISTORY_BYTES)

@@ -33,6 +33,7 @@ from navarch.apiserver.served_resources import ServedResources
 from navarch.apiserver.storage.watchcache import Entry
 from navarch.client.interface import Client, Resource
 from navarch.controlloop.queue import ShutDown, WorkQueue
+from navarch.host.part_logs import acts
 from navarch.machinery.errors import StatusError
 from navarch.machinery.types import GroupResource, Obj
 
@@ -241,6 +242,7 @@ class CustomResources:
         if before is None or self._made_of.get(name) != made_of:
             await self._place(name, custom_kind(crd, entry.data), before)
             self._made_of[name] = made_of
+            acts.info("serves the custom resource %s", name)
         served = self._served[name]
         for registry in served.registries.values():
             if terminating and not registry.terminating:

@@ -76,6 +76,7 @@ RULES = {
     ],
     "navarch:addon-manager": [
         _rule("", "services endpoints", "create patch"),
+        _rule("apps", "daemonsets", "create delete"),
         _rule("apiextensions.k8s.io", "customresourcedefinitions", "create patch"),
         _rule("discovery.k8s.io", "endpointslices", "create patch delete"),
         _rule("certificates.k8s.io", "certificatesigningrequests/approval", "update"),

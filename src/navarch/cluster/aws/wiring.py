@@ -13,6 +13,7 @@ from navarch.cloud.aws.controllers import Context
 from navarch.cluster.aws.joined import ALL_CONTROLLERS
 from navarch.cluster.config import ClusterConfig
 from navarch.controllers.registry import Running
+from navarch.host.part_logs import acts
 from navarch.machinery.clock import World
 from navarch.machinery.metrics import Metrics
 
@@ -42,6 +43,7 @@ async def run(
         )
         running.loops.update({loop.name: loop for loop in loops})
         await asyncio.gather(*(loop.start() for loop in loops))
+        acts.info("the controllers for AWS run: %s", ", ".join(sorted(loop.name for loop in loops)))
         await asyncio.Event().wait()
     except Exception:  # the API server must stay, or nobody could take away the cause
         log.exception("the controllers for AWS do not run")
