@@ -85,7 +85,7 @@ class PartPodController:
 
     def reconcile(self, observed: Observed, now: float) -> Plan:
         pod, seen, is_mirror = observed.pod, observed.seen, observed.place.process != NODE
-        ends = pod is not None and (objects.is_deleting(pod) or seen is None)
+        ends = pod is not None and place_of(pod) and (objects.is_deleting(pod) or (is_mirror and seen is None))
         held = pod is not None and pod["metadata"].get("deletionGracePeriodSeconds") == 0  # by a finalizer
         if ends and not held and (is_mirror or not observed.deleted):
             return Plan([Delete(PODS, observed.key, uid=_uid(pod), grace_period_seconds=0)], reasons=["the pod goes"])

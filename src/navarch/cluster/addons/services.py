@@ -1,8 +1,8 @@
 """Keeps the Services that a cluster's own parts are found by: kube-dns, and those by which monitoring finds the controllers, the
 scheduler and the proxies.
 
-The parts are no pods, so the endpoints are nodes. Each node has a slice of its own, because ports differ from machine to machine,
-and a hint in it leads the node's pods to their own node.
+The parts run in the nodes' processes, so the endpoints are nodes. Each node has a slice of its own, because ports differ from
+machine to machine, and a hint in it leads the node's pods to their own node.
 
 Who installs servers behind such a Service (CoreDNS, say) takes it over as soon as one of them is ready, and gives it back when
 none is left."""
