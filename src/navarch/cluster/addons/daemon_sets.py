@@ -4,7 +4,7 @@ One that is deleted comes back. One that is changed, or is somebody else's, stay
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 
 from navarch.api import built_in, objects
@@ -50,6 +50,11 @@ class AddonDaemonSetController:
             Watch(DAEMON_SETS, self._keys),
             Watch(SERVICES, lambda old, new, caches: KEYS if key_of(new or old or {}) == DNS_SERVICE else ()),
         )
+
+    def on_change(self, add: Callable[[Key], None]) -> None:
+        """Has both looked at when it starts, since no watch tells of what is missing."""
+        for key in KEYS:
+            add(key)
 
     def _keys(self, old: Obj | None, new: Obj | None, caches: Caches) -> Sequence[Key]:
         if (key := key_of(new or old or {})) not in KEYS:
