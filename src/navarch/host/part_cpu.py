@@ -19,13 +19,14 @@ _ON_LOOP: defaultdict[str, float] = defaultdict(float)
 
 
 def counted(part: str, callback: Callable[P, T]) -> Callable[P, T]:
-    """Returns a callback for the event loop whose time is a part's."""
+    """Returns a callback for the event loop that acts as a part, whoever has asked for it, and whose time is the part's."""
 
     def call(*arguments: P.args, **named: P.kwargs) -> T:
-        began = time.thread_time()
+        token, began = ACTING.set(part), time.thread_time()
         try:
             return callback(*arguments, **named)
         finally:
+            ACTING.reset(token)
             _ON_LOOP[part] += time.thread_time() - began
 
     return call

@@ -16,7 +16,7 @@ from navarch.client.informer import InformerFactory
 from navarch.client.interface import Client
 from navarch.controlloop.event_recorder import Recorder
 from navarch.host.part_cpu import counted
-from navarch.host.part_logs import SCHEDULER, acting_as
+from navarch.host.part_logs import SCHEDULER
 from navarch.machinery.clock import Timer, World, rfc3339, work_clock
 from navarch.machinery.errors import StatusError
 from navarch.machinery.types import Key, Obj, key_of
@@ -207,8 +207,7 @@ class Scheduler:
     def _wake(self) -> None:
         if not self._scheduled and self.running:
             self._scheduled = True
-            with acting_as(SCHEDULER):  # whoever has woken it
-                asyncio.get_running_loop().call_soon(counted(SCHEDULER, self._run_slice))
+            asyncio.get_running_loop().call_soon(counted(SCHEDULER, self._run_slice))
 
     def _run_slice(self) -> None:
         """Cycles until the slice is over, too many bindings are under way, or nothing is left to try."""
