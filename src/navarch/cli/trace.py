@@ -55,8 +55,8 @@ def command(name: str, state_root: Path, run_root: Path, timeout: int, output: s
             last = step
     if last is None:
         click.echo(f"Nothing was written as the user of context {kubeconfig['current-context']}.", err=True)
-    elif last.component == TRACE:
-        click.echo("`navarch why KIND/NAME` says what holds an object up.", err=True)
+    elif last.component == TRACE and last.about:
+        click.echo(printable(f"To see what holds it up: navarch why {last.about}"), err=True)
     sys.exit(codes[0] if codes else 0)
 
 

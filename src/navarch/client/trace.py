@@ -42,10 +42,14 @@ def follow(lines: Iterable[bytes], act: Callable[[], object] | None, seconds: fl
                 yield step
             elif "end" in line:
                 yield Step(ms, TRACE, "", line["end"])
+                break
             elif acting and acting.done():
                 pulses += 1  # the first may be older than the last write
                 if pulses > 1 and (line["settled"] or pulses * PULSE_SECONDS >= seconds):
-                    yield from (Step(ms, TRACE, "", f"After {seconds:g} s, {rest}.") for rest in line["unfinished"])
+                    for rest in line["unfinished"]:
+                        yield Step(ms, TRACE, rest.partition(" ")[0], f"After {seconds:g} s, {rest}.")
                     break
+        else:
+            yield Step(ms, TRACE, "", "The API server has gone, and the trace ends here.")
         if acting:
             acting.result()
