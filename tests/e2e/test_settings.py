@@ -35,6 +35,8 @@ def test_kubectl_says_what_books_show(cluster: Cluster) -> None:
     said = cluster.kubectl("cluster-info").stdout
     assert "Kubernetes control plane" in said
     assert "CoreDNS" in said
+    logs = "START logs for container kube-apiserver"
+    wait_for("the dump has the parts' logs", lambda: logs in cluster.kubectl("cluster-info", "dump").stdout)
 
 
 def test_a_trace_goes_through_the_kubelet(cluster: Cluster, namespace: str) -> None:
