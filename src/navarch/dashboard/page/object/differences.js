@@ -57,6 +57,7 @@ function Field({ path, before, after }) {
     <code>${path}${line ? `, from line ${line}` : ""}</code>
     <span>
       ${old && html`<del><span class="unseen">was </span>${old}</del>`}
+      ${old && fresh && html`<i aria-hidden="true">→</i>`}
       ${fresh && html`<ins><span class="unseen">becomes </span>${fresh}</ins>`}
     </span>
   </li>`;

@@ -60,12 +60,15 @@ function Undo({ target, revision, onClose }) {
 function Change({ change, onUndo }) {
   const { revision, action, time, user, manager, before, after, unknown } = change;
   const fields = differences(before, after);
+  const isStatus = before && after && !differences(before, after, { status: false }).length;
   const shown = html`<${Differences} fields=${fields} />`;
   return html`<li class="card">
     <div class="row">
-      <h2>${DONE[action] ?? action} <${Ago} time=${time} /></h2>
-      <span class="muted grow">${user && `by ${user}`}${manager && ` with ${manager}`} · revision ${revision}</span>
-      ${onUndo && !unknown && html`<button aria-label="Undo revision ${revision}" onClick=${() => onUndo(revision)}>Undo</button>`}
+      <div class="grow">
+        <h2>${DONE[action] ?? action} <${Ago} time=${time} /></h2>
+        <span class="muted">${user && `by ${user}`}${manager && ` with ${manager}`} · revision ${revision}</span>
+      </div>
+      ${onUndo && !unknown && !isStatus && html`<button aria-label="Undo revision ${revision}" onClick=${() => onUndo(revision)}>Undo</button>`}
     </div>
     ${unknown ? html`<p class="muted">${unknown}</p>` : before && after ? shown : html`<details><summary class="muted">${counted(fields.length, "field")}</summary>${shown}</details>`}
   </li>`;

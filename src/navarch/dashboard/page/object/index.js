@@ -2,7 +2,7 @@
 import { pathOf, request } from "../api.js";
 import { useLive } from "../live.js";
 import { listHref, objectHref, route } from "../router.js";
-import { Failure, addStyle, html, useRef, useShared } from "../ui.js";
+import { Failure, addStyle, html, useErrorBoundary, useRef, useShared } from "../ui.js";
 import { Why } from "../why.js";
 import { Actions } from "./actions.js";
 import { Events } from "./events.js";
@@ -21,7 +21,7 @@ await addStyle(new URL("object.css", import.meta.url));
 const POLL_SECONDS = 15;
 const hasPods = ({ own }) => own.applies;
 
-/** A tab that `stays` is kept while another is shown, since it holds what the viewer has typed. */
+/** A tab that `stays` is kept while another is shown, since it holds what was typed. One that `outlasts` is there for a deleted object. */
 const TABS = [
   { id: "", title: "Summary", view: Summary },
   { id: "events", title: "Events", view: Events, outlasts: true },
@@ -56,6 +56,12 @@ function Heading({ resource, namespace, name, object }) {
   </div>`;
 }
 
+/** Keeps the other tabs usable where one fails: a custom object can have anything in fields with well-known names. */
+function Guarded({ children }) {
+  const [error] = useErrorBoundary(reportError);
+  return error ? html`<${Failure} error=${{ message: `This cannot be shown (${error.message}). The YAML has the whole object.` }} />` : children;
+}
+
 export function ObjectPage({ resource, namespace, name }) {
   const { object, loaded, error } = useObject(resource, namespace, name);
   const facts = { resource, namespace, name, object, own: usePods(resource, object) };
@@ -68,7 +74,7 @@ export function ObjectPage({ resource, namespace, name }) {
   const shown = tabs.find((tab) => tab.id === wanted) ?? (object ? tabs[0] : tabs.at(-1));
   opened.add(shown);
   const link = (tab) => html`<a key=${tab.id} href=${objectHref(resource, namespace, name, { tab: tab.id })} aria-current=${tab === shown ? "page" : null}>${tab.title}</a>`;
-  const panel = (tab) => html`<section key=${tab.id} class="stack" aria-label=${tab.title} hidden=${tab !== shown}><${tab.view} ...${facts} /></section>`;
+  const panel = (tab) => html`<section key=${tab.id} class="stack" aria-label=${tab.title} hidden=${tab !== shown}><${Guarded}><${tab.view} ...${facts} /><//></section>`;
   return html`<div class="object stack">
     ${heading}
     ${object ? html`<${Why} object=${object} />` : html`<p class="notice waiting" role="status">There is no such ${resource.kind}. If it was deleted, its history can bring it back.</p>`}

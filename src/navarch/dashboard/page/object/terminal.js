@@ -63,7 +63,6 @@ export function connect(element, path, { onEnd, onLeave }) {
   return {
     setReadable: (on) => void (terminal.options.screenReaderMode = on),
     close() {
-      send(INPUT, "\x03\x04"); // a runtime lets a command live on when its client has gone
       Object.assign(channel, { onmessage: null, onclose: null }).close();
       observer.disconnect();
       terminal.dispose();

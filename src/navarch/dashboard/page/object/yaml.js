@@ -43,9 +43,10 @@ function Coloured({ text }) {
   return html`<pre class="yaml card" tabindex="0" role="group" aria-label="The object as YAML">${lines.length > MOST_COLOURED ? text : lines.map(coloured)}</pre>`;
 }
 
+/** Selects a line of the editor; with 0 it goes to the beginning. */
 function showLine(area, number) {
   const lines = area.value.split("\n");
-  const start = lines.slice(0, number - 1).reduce((sum, line) => sum + line.length + 1, 0);
+  const start = lines.slice(0, Math.max(0, number - 1)).reduce((sum, line) => sum + line.length + 1, 0);
   area.focus();
   area.setSelectionRange(start, start + (lines[number - 1]?.length ?? 0));
   area.scrollTop = (area.scrollHeight * number) / lines.length - area.clientHeight / 2;
@@ -72,7 +73,7 @@ function Editor({ resource, path, first, onDone }) {
   const [outcome, setOutcome] = useState(null);
   const [run, { busy, error }] = useAction();
   const area = useRef();
-  useEffect(() => area.current.focus(), []);
+  useEffect(() => showLine(area.current, 0), []);
   const attempt = (dryRun, base = draft.base) =>
     busy ||
     run(async () => {

@@ -1,12 +1,12 @@
 // Finds places in YAML by its indentation. Only the server reads and writes YAML; this relies on the plain form that it writes.
 import { repeatsObject } from "./parts.js";
 
-const MANAGED = /^ {2}managedFields:\n(?:(?: {2}- | {3}).*\n)*/m;
-const ANNOTATIONS = /^ {2}annotations:\n(?:(?: {3}.*)?\n)*/m;
-const DATA = /^data:\n(?:(?: .*)?\n)*/m;
+const MANAGED = /^ {2}managedFields:\n(?:(?: {2}- | {3})[^\n]*\n)*/m;
+const ANNOTATIONS = /^ {2}annotations:\n(?:(?: {3}[^\n]*)?\n)*/m;
+const DATA = /^data:\n(?:(?: [^\n]*)?\n)*/m;
 
 /** Changes only what is below the top-level `metadata`, since a ConfigMap may have the same names among its keys. */
-const inMetadata = (text, change) => text.replace(/^metadata:\n(?:(?: .*)?\n)*/m, change);
+const inMetadata = (text, change) => text.replace(/^metadata:\n(?:(?: [^\n]*)?\n)*/m, change);
 
 /** Leaves out the managed fields, as kubectl does. The server keeps them when an update has none. */
 export const withoutManagedFields = (text) => inMetadata(text, (metadata) => metadata.replace(MANAGED, ""));
