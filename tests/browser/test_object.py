@@ -61,7 +61,7 @@ def test_a_deployment_is_followed_scaled_restarted_deleted_and_brought_back(clus
     pods = page.locator(".member").filter(has=page.get_by_text("Pod", exact=True))
     expect(pods).to_have_count(2)
     pods.first.get_by_role("link").click()
-    expect(page.locator(".member > span > small")).to_have_text(["Deployment", "ReplicaSet", "Pod"])
+    expect(page.locator(".member span > small")).to_have_text(["Deployment", "ReplicaSet", "Pod"])
     page.locator(".member").get_by_role("link", name="web", exact=True).click()
     page.get_by_text("annotations").click()
     expect(page.get_by_text(HOSTILE)).to_be_visible()

@@ -2,6 +2,7 @@
 import { can, pathOf, request, withQuery } from "../api.js";
 import { Failure, html, useAsync, useState } from "../ui.js";
 import { Confirm } from "./parts.js";
+import { isBuiltIn } from "./pods.js";
 
 const RESTARTS = ["deployments.apps", "statefulsets.apps", "daemonsets.apps"];
 
@@ -50,7 +51,7 @@ function Delete({ resource, object, onClose }) {
   const act = () => request(pathTo(resource, object), { method: "DELETE", body: { preconditions: { uid }, propagationPolicy: "Background" } });
   const usual = owner ? `It belongs to the ${owner.kind} ${owner.name}, which may make a new one.` : "Whatever it owns is deleted with it.";
   return html`<${Confirm} title="Delete the ${resource.kind} ${name}?" verb="Delete" danger act=${act} disabled=${grave && typed !== name} onClose=${onClose}>
-    <p>${grave ?? usual}</p>
+    <p>${grave ?? (isBuiltIn(object) ? "This restarts that part of the cluster." : usual)}</p>
     ${grave && html`<label class="field"><span>Type its name</span><input autocomplete="off" onInput=${(event) => setTyped(event.target.value)} /></label>`}
   <//>`;
 }

@@ -6,6 +6,7 @@ await addStyle(new URL("../packages/uplot.css", import.meta.url));
 
 const HEIGHT = 200;
 const GAP_SECONDS = 150;
+const WIDEN_GAPS = 2; // uPlot's NULL_EXPAND: a gap reaches to the series' own next reading, not to that of another
 const [SHORTEST, LONGEST] = [300, 3600]; // seconds that a chart spans
 const BINARY_STEPS = Array.from({ length: 36 }, (_, power) => 2 ** (power + 10));
 
@@ -52,7 +53,7 @@ function optionsOf(element, count, { format, least, binary }, latest) {
 export function Chart({ series, measure, now, onPoint }) {
   const [box, plot, latest] = [useRef(), useRef(), useRef()];
   latest.current = { now, onPoint };
-  const data = () => uPlot.join(series.map((each) => columnsOf(each, measure.part)));
+  const data = () => uPlot.join(series.map((each) => columnsOf(each, measure.part)), series.map(() => [WIDEN_GAPS, WIDEN_GAPS]));
   useLayoutEffect(() => {
     const made = (plot.current = new uPlot(optionsOf(box.current, series.length, measure, latest), data(), box.current));
     const [scheme, redraw] = [matchMedia("(prefers-color-scheme: dark)"), () => made.redraw()];

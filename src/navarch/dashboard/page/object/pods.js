@@ -39,6 +39,9 @@ export function containersOf({ spec, status = {} }) {
   return all.map((container) => ({ ...container, status: statuses.find(({ name }) => name === container.name) }));
 }
 
+/** Whether a pod stands for a part of the cluster that runs inside one of Navarch's processes, as `api/built_in.py` has it. */
+export const isBuiltIn = ({ kind, spec }) => kind === "Pod" && Boolean(spec?.containers?.[0]?.image?.startsWith("navarch.local/built-in/"));
+
 export const runningPods = (pods) => pods.filter((pod) => containersOf(pod).some(({ status }) => status?.state?.running));
 
 /** Returns the pod with a name, or else the first. */

@@ -2,7 +2,7 @@
 import { can, pathOf, resourceNamed, withQuery } from "../api.js";
 import { Command, Failure, html, useAsync, useEffect, useRef, useState } from "../ui.js";
 import { Choice, Switch } from "./parts.js";
-import { containersOf, podNamed, runningPods } from "./pods.js";
+import { containersOf, isBuiltIn, podNamed, runningPods } from "./pods.js";
 
 const COMMAND = ["sh", "-c", "export TERM=xterm-256color; command -v bash >/dev/null && exec bash; exec sh"];
 
@@ -42,6 +42,12 @@ export function Shell({ namespace, own }) {
   const toggle = () => setTarget(target ? null : { namespace, pod: podName, container });
   if (own.error) return html`<${Failure} error=${own.error} />`;
   if (!target && !pod) return own.loaded && html`<p class="empty">No container is running.</p>`;
+  if (!target && isBuiltIn(pod)) {
+    return html`<div>
+      <p>This part runs inside one of Navarch's processes, so it has no container to enter. This gives a shell on its node:</p>
+      <${Command} text="kubectl debug node/${pod.spec.nodeName} -it --image=busybox" />
+    </div>`;
+  }
   if (!target && may === false) return html`<p class="notice waiting">You have no right to a shell here. It takes the right to create <code>pods/exec</code>.</p>`;
   return html`<div class="row controls">
       ${!target && pods.length > 1 && html`<${Choice} label="Pod" names=${pods.map((each) => each.metadata.name)} value=${podName} onChoose=${(name) => setChoice({ ...choice, pod: name })} />`}

@@ -5,7 +5,7 @@ import { Ago, Card, Link, isSecret, repeatsObject } from "./parts.js";
 import { containersOf } from "./pods.js";
 import { Tree, hasFamily } from "./tree.js";
 
-const LEFT_OUT = /^(name|age|created at|containers|images)$/i; // columns that the page has elsewhere
+const LEFT_OUT = /^(name|age|created at|containers|images|restarts)$/i; // columns that the page has elsewhere
 const BAD_WHEN_TRUE = /Pressure$|Unavailable$|Fail|Error|Degraded|Stalled|Conflicted|Denied|^DisruptionTarget$|Remaining$/;
 const GOOD_WHEN_TRUE = /Ready|Available$|^Progressing$|^Initialized$|Scheduled$|Accepted$|^Programmed$|^ResolvedRefs$|^Established$|^Complete$|^Approved$|^AbleToScale$|^ScalingActive$|Healthy$/;
 const LONGEST = 20000; // characters of a value that are shown

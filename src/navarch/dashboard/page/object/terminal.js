@@ -7,6 +7,7 @@ import { addStyle } from "../ui.js";
 await addStyle(new URL("../packages/xterm.css", import.meta.url));
 
 const [INPUT, ERROR, RESIZE] = [0, 3, 4];
+const GOODBYE_MS = 300;
 const MOST_UNSHOWN = 16 << 20; // bytes; a browser cannot tell a WebSocket to wait
 
 function endingOf({ status, reason, message, details }) {
@@ -63,7 +64,11 @@ export function connect(element, path, { onEnd, onLeave }) {
   return {
     setReadable: (on) => void (terminal.options.screenReaderMode = on),
     close() {
-      Object.assign(channel, { onmessage: null, onclose: null }).close();
+      // The runtime lets a shell live on when its client has gone, so it gets Ctrl-C and then Ctrl-D.
+      Object.assign(channel, { onopen: null, onmessage: null, onclose: null });
+      send(INPUT, "\x03");
+      setTimeout(() => send(INPUT, "\x04"), GOODBYE_MS);
+      setTimeout(() => channel.close(), 2 * GOODBYE_MS);
       observer.disconnect();
       terminal.dispose();
     },

@@ -44,7 +44,7 @@ function stateOf(row, columns) {
   const cell = (name) => cellReader(columns)(row, name);
   const ready = cell("desired") === undefined ? cell("ready") : `${cell("ready")}/${cell("desired")}`;
   const restarts = parseInt(cell("restarts"));
-  const parts = [cell("status"), /^\d+\/\d+$/.test(ready) && `${ready} ready`, restarts > 0 && `${restarts} restart${restarts > 1 ? "s" : ""}`];
+  const parts = [cell("status"), /^\d+\/\d+$/.test(ready) && cell("status") !== "Completed" && `${ready} ready`, restarts > 0 && `${restarts} restart${restarts > 1 ? "s" : ""}`];
   return parts.filter(Boolean).join(" · ");
 }
 
@@ -52,8 +52,10 @@ function Member({ resource, row, columns = [], here = false, note = "" }) {
   const health = row.cells && judge(resource, columns)(row);
   return html`<div class="member ${here ? "here" : ""}">
     ${health ? html`<${Mark} health=${health} />` : html`<span class="mark"></span>`}
-    <span><small>${row.kind}</small> ${here ? html`<b>${row.metadata.name}</b>` : html`<${Link} to=${row} />`}</span>
-    <small>${note || (row.cells && stateOf(row, columns))}</small>
+    <div>
+      <span><small>${row.kind}</small> ${here ? html`<b>${row.metadata.name}</b>` : html`<${Link} to=${row} />`}</span>
+      <small>${note || (row.cells && stateOf(row, columns))}</small>
+    </div>
     ${!here && row.kind === "Pod" && isUnwell(health) && html`<${Why} object=${row} brief />`}
   </div>`;
 }

@@ -1,7 +1,8 @@
 // CPU and memory over the last hour, as the nodes have kept them. The charts are loaded when there is something to draw.
 import { request, withQuery } from "../api.js";
-import { Failure, counted, html, useAsync, useState } from "../ui.js";
+import { Command, Failure, counted, html, useAsync, useState } from "../ui.js";
 import { Card, usePolled } from "./parts.js";
+import { isBuiltIn } from "./pods.js";
 
 const MOST_LINES = 8;
 const [TIME, CORES, BYTES] = [0, 1, 2]; // the parts of a point
@@ -95,6 +96,12 @@ export function Usage({ resource, namespace, name, object, own }) {
   if (error) return html`<${Failure} error=${error} />`;
   if (path && !answer) return null;
   const silent = answer?.silent ?? [];
-  return html`${silent.length > 0 && html`<p class="notice waiting">No figures have come from ${counted(silent.length, "node")}: ${silent.slice(0, 5).join(", ")}${silent.length > 5 && " and others"}. A node that is down or hollow has none.</p>`}
-    ${answer?.series?.length ? html`<${Charts} answer=${answer} object=${object} />` : !silent.length && html`<p class="empty">Nothing of this has run in the last hour, as far as the nodes know.</p>`}`;
+  const builtIn = own.pods.some(isBuiltIn) || (resource.id === "namespaces" && name === "kube-system");
+  const ofParts = html`<div>
+    <p>No hour is kept of the parts that run inside Navarch's processes. This says what they use now:</p>
+    <${Command} text="kubectl top pods -n kube-system" />
+  </div>`;
+  return html`${builtIn && ofParts}
+    ${silent.length > 0 && html`<p class="notice waiting">No figures have come from ${counted(silent.length, "node")}: ${silent.slice(0, 5).join(", ")}${silent.length > 5 && " and others"}. A node that is down or hollow has none.</p>`}
+    ${answer?.series?.length ? html`<${Charts} answer=${answer} object=${object} />` : !silent.length && !builtIn && html`<p class="empty">The nodes have no readings of this from the last hour.</p>`}`;
 }
