@@ -81,6 +81,9 @@ def test_a_deployment_is_followed_scaled_restarted_deleted_and_brought_back(clus
     assert not barriers(page)
     expect(tab(page, "Usage")).to_contain_text("No figures have come from 2 nodes")
     expect(tab(page, "Logs")).to_contain_text("is hollow")
+    tab(page, "Ports").get_by_label("Port of the pod").fill("80")
+    page.keyboard.press("Enter")
+    expect(page.get_by_role("alert")).to_contain_text("is hollow")
 
     button(page, "Delete").click()
     page.keyboard.press("Enter")  # the focus is on Cancel
@@ -164,6 +167,13 @@ def test_a_secrets_values_are_on_no_tab_until_they_are_asked_for(cluster: Cluste
     expect(page.get_by_text("second-password")).to_be_visible()
     tab(page, "YAML").get_by_label("Show values").check()
     expect(page.get_by_text(new)).to_be_visible()
+
+
+def test_a_chart_draws_no_line_where_readings_are_missing(cluster: Cluster, visit: Visit) -> None:
+    gappy, steady = ({"points": [[time, 1] for time in times]} for times in ((0, 60, 300), (30, 130, 230)))
+    script = "async series => (await import('./object/chart.js')).joined(series, 1)[1].map(String)"
+    drawn = visit(cluster, "/kinds").evaluate(script, [gappy, steady])
+    assert drawn == ["1", "undefined", "1", "null", "null", "null", "1"]
 
 
 def test_who_may_only_get_an_object_sees_it_and_is_told_what_is_not_allowed(cluster: Cluster, visit: Visit) -> None:

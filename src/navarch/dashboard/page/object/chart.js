@@ -19,6 +19,9 @@ function columnsOf({ points }, part) {
   return [spaced.map(([time]) => time), spaced.map(([, amount]) => amount)];
 }
 
+/** Returns the times of all series, and for each its amounts: undefined where its line goes on, and null where it has a gap. */
+export const joined = (series, part) => uPlot.join(series.map((each) => columnsOf(each, part)), series.map(() => [WIDEN_GAPS, WIDEN_GAPS]));
+
 /** Returns a function that tells a colour of the style sheet as it is now; a canvas knows no variables. */
 const colour = (element, name) => () => {
   element.style.color = `var(--${name})`;
@@ -53,7 +56,7 @@ function optionsOf(element, count, { format, least, binary }, latest) {
 export function Chart({ series, measure, now, onPoint }) {
   const [box, plot, latest] = [useRef(), useRef(), useRef()];
   latest.current = { now, onPoint };
-  const data = () => uPlot.join(series.map((each) => columnsOf(each, measure.part)), series.map(() => [WIDEN_GAPS, WIDEN_GAPS]));
+  const data = () => joined(series, measure.part);
   useLayoutEffect(() => {
     const made = (plot.current = new uPlot(optionsOf(box.current, series.length, measure, latest), data(), box.current));
     const [scheme, redraw] = [matchMedia("(prefers-color-scheme: dark)"), () => made.redraw()];
