@@ -1,6 +1,7 @@
 // The first tab: what kubectl would print of the object, its conditions, containers, data, labels and family.
 import { useLive } from "../live.js";
-import { Mark, counted, html, useState } from "../ui.js";
+import { shownColumns, textOf } from "../rows.js";
+import { Mark, counted, html, useNow, useState } from "../ui.js";
 import { Ago, Card, Link, isSecret, repeatsObject } from "./parts.js";
 import { containersOf } from "./pods.js";
 import { Tree, hasFamily } from "./tree.js";
@@ -13,10 +14,13 @@ const LONGEST = 20000; // characters of a value that are shown
 const Facts = ({ facts }) => html`<dl class="facts">${facts.filter(([, value]) => value || value === 0).map(([name, value]) => html`<dt>${name}</dt><dd>${value}</dd>`)}</dl>`;
 const cut = (text) => (text.length > LONGEST ? `${text.slice(0, LONGEST)} … (the YAML has the rest)` : text);
 
-function Details({ object, table: { items, columns } }) {
+function Details({ resource, object, table: { items, columns } }) {
+  const now = useNow();
   const { creationTimestamp, labels = {}, finalizers } = object.metadata;
-  const cells = columns.map(({ name }, index) => [name, items[0]?.cells[index]]).filter(([name, cell]) => !LEFT_OUT.test(name) && !["<none>", null, undefined].includes(cell));
-  const shown = ([name, cell]) => [name, name === "Node" && object.kind === "Pod" ? html`<${Link} to=${{ apiVersion: "v1", kind: "Node", metadata: { name: cell } }} />` : String(cell)];
+  const cells = shownColumns(resource, items.length ? columns : [], { wide: true })
+    .map((column) => [column.name, textOf(items[0], column, now)])
+    .filter(([name, cell]) => !LEFT_OUT.test(name) && cell !== "<none>");
+  const shown = ([name, cell]) => [name, name === "Node" && object.kind === "Pod" ? html`<${Link} to=${{ apiVersion: "v1", kind: "Node", metadata: { name: cell } }} />` : cell];
   const chips = (texts) => texts?.length > 0 && html`<span class="chips">${texts.map((text) => html`<span class="chip">${text}</span>`)}</span>`;
   const facts = [...cells.map(shown), ["Created", html`<${Ago} time=${creationTimestamp} />`], ["Labels", chips(Object.entries(labels).map((pair) => pair.join("=")))], ["Finalizers", chips(finalizers)]];
   const annotations = Object.entries(object.metadata.annotations ?? {}).filter(([name]) => !repeatsObject(name));
@@ -102,7 +106,7 @@ export function Summary({ resource, namespace, name, object, own }) {
   const values = ["configmaps", "secrets"].includes(resource.id) ? Object.entries(data) : [];
   return html`<div class="halves">
     <div class="stack">
-      <${Details} object=${object} table=${table} />
+      <${Details} resource=${resource} object=${object} table=${table} />
       ${template?.spec && html`<${Card} title="Containers"><ul class="entries">${containersOf(template).map((container) => html`<${Container} ...${container} />`)}</ul><//>`}
     </div>
     <div class="stack">
