@@ -64,6 +64,7 @@ GRPC_ROUTES = Resource("gateway.networking.k8s.io", "v1", "grpcroutes")
 TLS_ROUTES = Resource("gateway.networking.k8s.io", "v1", "tlsroutes")
 TCP_ROUTES = Resource("gateway.networking.k8s.io", "v1", "tcproutes")
 UDP_ROUTES = Resource("gateway.networking.k8s.io", "v1", "udproutes")
+CERT_MANAGER_CERTIFICATES = Resource("cert-manager.io", "v1", "certificates")
 BACKEND_TLS_POLICIES = Resource("gateway.networking.k8s.io", "v1", "backendtlspolicies")
 REFERENCE_GRANTS = Resource("gateway.networking.k8s.io", "v1beta1", "referencegrants")
 """Charts bring definitions from before Gateway API 1.5, which have no `v1` of this kind."""

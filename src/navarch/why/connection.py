@@ -202,15 +202,28 @@ def _port(trace: Trace) -> Iterator[Finding]:
         yield min(findings, key=lambda finding: ("failed", "unknown", "ok").index(finding.result))
 
 
+class NoSockets(Unknown):
+    """A node cannot tell which sockets a pod has."""
+
+
+def sockets_of(facts: Facts, pod: Obj) -> list[Obj]:
+    """Returns the sockets at which a pod listens, as its kubelet tells them."""
+    node = facts.get(NODES, name := pod["spec"].get("nodeName", ""))
+    if not node or not is_real(node):
+        raise NoSockets(f"node {name} runs no real containers")
+    sockets: list[Obj] | None = facts.at(NODES.path("", name, f"proxy/sockets/{key_of(pod)}"))
+    if sockets is None:
+        raise NoSockets(f"the kubelet of node {name} does not tell the sockets of pod {key_of(pod)}")
+    return sockets
+
+
 def _listens(trace: Trace, end: Destination) -> Finding:
     if not end.pod:
         return Finding("unknown", f"{end} is no pod: whether it answers cannot be seen from here")
-    node = trace.facts.get(NODES, name := end.pod["spec"].get("nodeName", ""))
-    if not node or not is_real(node):
-        return Finding("unknown", f"node {name} runs no real containers")
-    sockets: list[Obj] | None = trace.facts.at(NODES.path("", name, f"proxy/sockets/{key_of(end.pod)}"))
-    if sockets is None:
-        return Finding("unknown", f"the kubelet of node {name} does not tell the sockets of {end}")
+    try:
+        sockets = sockets_of(trace.facts, end.pod)
+    except NoSockets as unknown:
+        return Finding("unknown", str(unknown))
     port = f"{end.port}/{trace.target.protocol}"
     bound = [each["address"] for each in sockets if f"{each['port']}/{each['protocol']}" == port]
     anywhere = "::" if ip_family(end.address) == "IPv6" else "0.0.0.0"

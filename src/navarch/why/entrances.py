@@ -85,6 +85,27 @@ class FactCaches:
         return self._listers.setdefault(resource, _Lister(self._facts, resource))
 
 
+class _NearLister(_Lister):
+    def get(self, namespace: str, name: str) -> Obj | None:
+        return self._facts.get(self._resource, name, namespace)
+
+    def by_index(self, index: str, value: str) -> Sequence[Obj]:
+        kind, _, key = value.partition(" ")
+        namespace, _, name = key.partition("/")
+        listed = self.list(name if kind == "Namespace" else namespace)
+        return [each for each in listed if value in index_values(each["kind"], each)]
+
+
+class NearCaches:
+    """The facts as caches, for one object: it reads by name, and finds referrers only in their target's namespace."""
+
+    def __init__(self, facts: Facts) -> None:
+        self._facts = facts
+
+    def __getitem__(self, resource: Resource) -> _NearLister:
+        return _NearLister(self._facts, resource)
+
+
 def named(source: Source) -> str:
     return f"{source.kind} {Key(source.namespace, source.name)}" + (f" ({source.section})" if source.section else "")
 

@@ -25,6 +25,21 @@ KINDS: dict[Resource, str] = {
     resources.PODS: "pod",
     resources.AUTOSCALERS: "hpa",
     resources.DISRUPTION_BUDGETS: "disruption_budget",
+    resources.SERVICES: "service",
+    resources.INGRESSES: "ingress",
+    resources.GATEWAYS: "gateway",
+    resources.HTTP_ROUTES: "route",
+    resources.GRPC_ROUTES: "route",
+    resources.TLS_ROUTES: "route",
+    resources.TCP_ROUTES: "route",
+    resources.UDP_ROUTES: "route",
+    resources.PERSISTENT_VOLUME_CLAIMS: "claim",
+    resources.PERSISTENT_VOLUMES: "volume",
+    resources.SECRETS: "tls_secret",
+    resources.CERTIFICATE_REQUESTS: "certificate_request",
+    resources.CERT_MANAGER_CERTIFICATES: "cert_manager",
+    resources.NAMESPACES: "namespace",
+    resources.API_SERVICES: "api_service",
 }
 """A resource, at the version that the checks read -> its module in `why/`, which is imported when it is first needed."""
 

@@ -78,15 +78,24 @@ def name_servers(pod: Obj, cluster_dns: str) -> list[str]:
     return dns_config(pod, NodeDns((), (), (), cluster_dns, DEFAULT_DOMAIN))["servers"]
 
 
-def look_up(facts: Facts, pod: Obj, name: str) -> Lookup:
-    """Resolves a name as the pod would. The default Corefile stands in for one that is hidden or broken."""
-    if addresses := in_hosts_file(pod, name):
-        return Lookup(name, addresses)
-    rules = corefile.parse(corefile.default_text(DEFAULT_DOMAIN))
+def _rules(facts: Facts) -> corefile.Corefile:
+    """The default Corefile stands in for one that is hidden or broken."""
     with suppress(Unknown, corefile.CorefileError):
         config_map = facts.get(CONFIG_MAPS, corefile.NAME, corefile.NAMESPACE)
-        rules = corefile.parse(corefile.text_of(config_map, DEFAULT_DOMAIN))
-    domain = next((block.kubernetes.domain for block in rules.blocks.values() if block.kubernetes), DEFAULT_DOMAIN)
+        return corefile.parse(corefile.text_of(config_map, DEFAULT_DOMAIN))
+    return corefile.parse(corefile.default_text(DEFAULT_DOMAIN))
+
+
+def cluster_domain(facts: Facts) -> str:
+    blocks = _rules(facts).blocks.values()
+    return next((block.kubernetes.domain for block in blocks if block.kubernetes), DEFAULT_DOMAIN)
+
+
+def look_up(facts: Facts, pod: Obj, name: str) -> Lookup:
+    """Resolves a name as the pod would."""
+    if addresses := in_hosts_file(pod, name):
+        return Lookup(name, addresses)
+    rules, domain = _rules(facts), cluster_domain(facts)
     searches = () if name.endswith(".") else dns_config(pod, NodeDns((), (), (), "", domain))["searches"]
     tried: list[Lookup] = []
     for full in (*(f"{name}.{search}".rstrip(".") for search in searches), name.rstrip(".")):

@@ -189,7 +189,7 @@ class RbacAuthorizer:
         grants: dict[str, list[Grant]] = {}
         for order, entry in enumerate(entry for cache in self._bindings for entry in cache.range()):
             for subject in entry.obj.get("subjects") or ():
-                if key := _subject_key(subject, entry.namespace):
+                if key := subject_key(subject, entry.namespace):
                     grants.setdefault(key, []).append(_grant(order, entry, subject))
         self._grants = grants
         self._bound = True
@@ -211,7 +211,8 @@ def _grant(order: int, entry: Entry, subject: Obj) -> Grant:
     return Grant(order, entry.namespace, role, f'{kind} of {reference["kind"]} "{reference["name"]}" to {whom}')
 
 
-def _subject_key(subject: Obj, namespace: str) -> str:
+def subject_key(subject: Obj, namespace: str) -> str:
+    """The key under which the grants of a binding's subject are found; empty where it names nobody."""
     if subject["kind"] == "ServiceAccount":
         space = subject.get("namespace") or namespace
         return f"ServiceAccount:{space}:{subject['name']}" if space else ""

@@ -112,12 +112,17 @@ class Reader:
         self.reads.add(Referrers(kind, target))
         return self.caches[RESOURCES[kind]].by_index(INDEX, str(target))
 
+    def may_follow(self, source: Ref, target: Ref) -> bool:
+        """Whether a reference stays in its namespace, or a ReferenceGrant permits it."""
+        if source.namespace == target.namespace:
+            return True
+        grants = self.referrers("ReferenceGrant", Ref("Namespace", "", target.namespace))
+        return any(_permits(grant, source, target) for grant in grants)
+
     def follow(self, source: Ref, target: Ref) -> Obj:
         """Returns an object of the core group. Without a grant, the error does not tell whether it exists."""
-        if source.namespace != target.namespace:
-            grants = self.referrers("ReferenceGrant", Ref("Namespace", "", target.namespace))
-            if not any(_permits(grant, source, target) for grant in grants):
-                raise Refused("RefNotPermitted", f"no ReferenceGrant permits the reference to {target}")
+        if not self.may_follow(source, target):
+            raise Refused("RefNotPermitted", f"no ReferenceGrant permits the reference to {target}")
         if (found := self.get(target)) is None:
             raise ValueError(f"{target} does not exist")
         return found

@@ -54,7 +54,7 @@ def translate(
     parents, left_out = _sections(reader, ref, gateway)
     sections = [with_tls(reader, each, ref, gateway) for each in settle(parents.values(), reserved_ports)]
     placement = place(reader, parents, client_certificate, last.placement if last else Placement(), changed)
-    refused = _refusal(reader, gateway, sections)
+    refused = refusal(reader, gateway, sections)
     ports = defaultdict[tuple[int, bool], list[Section]](list)
     for section in sections:
         if not refused and section.refused in (None, NO_AUTHORITY):
@@ -94,7 +94,8 @@ def _client_certificate(reader: Reader, ref: Ref, gateway: Obj) -> tuple[Certifi
         return None, problem_of(error, "InvalidClientCertificateRef")
 
 
-def _refusal(reader: Reader, gateway: Obj, sections: list[Section]) -> Problem | None:
+def refusal(reader: Reader, gateway: Obj, sections: list[Section]) -> Problem | None:
+    """Returns why a Gateway is refused as a whole."""
     gateway_class = class_of(reader, gateway) or {}
     if part(gateway, "spec", "infrastructure", "parametersRef") or part(gateway_class, "spec", "parametersRef"):
         return NO_PARAMETERS

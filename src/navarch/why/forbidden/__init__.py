@@ -1,0 +1,1 @@
+"""`navarch why forbidden`: whether somebody may do something, by what, and else what would let them."""

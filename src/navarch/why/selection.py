@@ -1,0 +1,94 @@
+"""Finds out why a Service's selector matches no pod."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from contextlib import suppress
+
+from navarch.api.objects import is_active, is_terminal, labels_of, matches_labels
+from navarch.client.resources import DAEMON_SETS, DEPLOYMENTS, PODS, STATEFUL_SETS
+from navarch.controllers.endpoints.backends import target_port
+from navarch.machinery.trees import get
+from navarch.machinery.types import Obj, key_of
+from navarch.why.engine import Finding, Unknown
+from navarch.why.mending import label_list, nearest, via
+from navarch.why.subject import Subject
+
+MOST_PODS = 500
+"""The labels of so many pods are compared with a selector."""
+LIKELY = 0.6
+"""Labels with a lower score are not offered."""
+
+
+def declared_ports(pod: Obj) -> list[Obj]:
+    sidecars = (each for each in pod["spec"].get("initContainers") or () if each.get("restartPolicy") == "Always")
+    return [port for each in (*pod["spec"]["containers"], *sidecars) for port in each.get("ports") or ()]
+
+
+def why_no_pod(subject: Subject, selected: Iterable[Obj]) -> Finding:
+    """`selected` are the pods that match, all of which have ended or are being deleted."""
+    selector, namespace = subject.spec["selector"], subject.namespace
+    wanted = label_list(selector)
+    with suppress(Unknown):
+        if found := _workload(subject):
+            return found
+    if pod := next(iter(selected), None):
+        state = "have ended" if is_terminal(pod) else "are being deleted"
+        return Finding("failed", f"all pods of {subject} {state}", f"kubectl get pods -n {namespace} -l {wanted}")
+    lacks = f"{subject} selects {wanted}, which no pod has"
+    pods = [each for each in subject.facts.list(PODS, namespace, limit=str(MOST_PODS)) if is_active(each)]
+    guesses = [(*_guess(subject, each), key_of(each).name) for each in pods]
+    score, labels, name = max(guesses, key=lambda each: each[0], default=(0.0, "", ""))
+    if score >= LIKELY:
+        return Finding("failed", f"{lacks}: pod {name} has {labels}", subject.kubectl("set selector", labels))
+    with suppress(Unknown):
+        for pod in subject.facts.list(PODS, labelSelector=wanted, limit="1"):
+            other = key_of(pod).namespace
+            reason = f"{subject} selects only in namespace {namespace}, and the pods with {wanted} are in {other}"
+            return Finding("failed", reason, f"make the Service in namespace {other}, or the pods in {namespace}")
+    if not pods:
+        return Finding("failed", f"{lacks}: namespace {namespace} has no pods", f"start pods with the labels {wanted}")
+    return Finding("failed", lacks, f"kubectl get pods -n {namespace} --show-labels")
+
+
+def _workload(subject: Subject) -> Finding | None:
+    """Finds the workload that should make the pods, and why it does not."""
+    for resource in (DEPLOYMENTS, STATEFUL_SETS, DAEMON_SETS):
+        for each in subject.facts.list(resource, subject.namespace):
+            if not matches_labels(subject.spec["selector"], labels_of({"metadata": _template(each)})):
+                continue
+            kind, name = each["kind"], key_of(each).name
+            if each["spec"].get("replicas") == 0:
+                remedy = f"kubectl scale {kind.lower()}/{name} -n {subject.namespace} --replicas=1"
+                return Finding("failed", f"{subject} has no pods, because {kind} {name} is scaled to 0", remedy)
+            if found := subject.follow(resource, each):
+                return via(found, f"{subject} selects the pods of {kind} {name}, and there are none")
+    return None
+
+
+def _template(workload: Obj) -> Obj:
+    return get(workload, "spec", "template", "metadata", default={})
+
+
+def _guess(subject: Subject, pod: Obj) -> tuple[float, str]:
+    """Returns how likely it is that the Service was meant for a pod, and the selector that would match it."""
+    labels, selector = labels_of(pod), subject.spec["selector"]
+    pairs = [pair for key, value in selector.items() if (pair := _counterpart(key, value, labels))]
+    if not pairs:
+        return 0.0, ""
+    declared = {each["containerPort"] for each in declared_ports(pod)}
+    serves = any(target_port(pod, port) in declared for port in subject.spec.get("ports") or ())
+    named = any(labels[key] == subject.name for _, key in pairs)
+    score = sum(weight for weight, _ in pairs) + (0.4 if serves or named else 0.0)
+    return score, label_list({key: labels[key] for _, key in pairs})
+
+
+def _counterpart(key: str, value: str, labels: Mapping[str, str]) -> tuple[float, str] | None:
+    """Returns how near a pod's labels come to one of the selector's, and the key of the nearest."""
+    if labels.get(key) == value:
+        return 1.0, key
+    if key in labels and nearest(value.lower(), [labels[key].lower()]):
+        return 0.8, key
+    if other := next((each for each in labels if value and labels[each] == value), ""):
+        return 0.7, other
+    return (0.25, key) if key in labels else None
