@@ -51,8 +51,8 @@ def _without_nulls(spec: Obj) -> Obj:
     return {key: value for key, value in spec.items() if value is not None}
 
 
-def run(stage: Stage, command: str) -> None:
-    """Runs a command as the administrator, beside the files of a good certificate."""
+def run(stage: Stage, command: str) -> str:
+    """Runs a command as the administrator, beside the files of a good certificate, and returns its errors."""
     home = stage.cluster.directory
     path = f"{Path(sys.executable).parent}{os.pathsep}{os.environ['PATH']}"
     env = {"PATH": path, "HOME": str(home), "KUBECONFIG": str(stage.cluster.kubeconfig)}
@@ -62,6 +62,7 @@ def run(stage: Stage, command: str) -> None:
         words = ["bash", "-o", "pipefail", "-c", command]
         done = subprocess.run(words, cwd=folder, env=env, capture_output=True, text=True, timeout=60, check=False)
     assert done.returncode == 0, f"{command}\n{done.stderr}"
+    return done.stderr
 
 
 def namespace(stage: Stage, name: str) -> None:
@@ -83,7 +84,7 @@ def ingress(stage: Stage, name: str, changes: Obj | None = None) -> None:
     spec = _without_nulls({"ingressClassName": "navarch", "rules": rules} | changes.get("spec", {}))
     made = _made(version, "Ingress", name, spec=spec)
     stage.apply(made | {"metadata": made["metadata"] | changes.get("metadata", {})})
-    stage.afterwards.callback(stage.client.delete, "ingress", name, stage.namespace)  # hosts are the whole cluster's
+    stage.afterwards.callback(stage.remove, "ingress", name)  # hosts are the whole cluster's
     if changes.get("address", True):
         stage.status(f"ingress/{name}", {"loadBalancer": {"ingress": [{"ip": "192.0.2.1"}]}})
 
@@ -126,7 +127,7 @@ def _storage(stage: Stage, spec: Obj | None) -> tuple[Obj, Obj]:
 def claim(stage: Stage, name: str, spec: Obj | None = None) -> None:
     made, size = _storage(stage, spec)
     stage.apply(_made("v1", "PersistentVolumeClaim", name, spec={**made, "resources": {"requests": size}}))
-    stage.afterwards.callback(stage.remove, "pvc", name, stage.namespace)
+    stage.afterwards.callback(stage.remove, "pvc", name)
 
 
 def volume(stage: Stage, name: str, spec: Obj | None = None) -> None:
@@ -192,7 +193,9 @@ def custom(stage: Stage, what: str, fields: Obj, owner: str = "") -> None:
     kind, _, name = what.partition("/")
     made = _made(f"{_group_of(kind)}/v1", kind, name, **fields)
     for each in stage.find(owner) if owner else ():
-        reference = {key: each[key] for key in ("apiVersion", "kind")} | {k: each["metadata"][k] for k in ("name", "uid")}
+        reference = {key: each[key] for key in ("apiVersion", "kind")} | {
+            k: each["metadata"][k] for k in ("name", "uid")
+        }
         made["metadata"]["ownerReferences"] = [reference]
     stage.apply(made)
 

@@ -5,6 +5,9 @@ Each file has a server, and each situation a namespace, for which `$ns` stands. 
 cause, unless it says `waiting`. `finds` lists further patterns for the whole answer. With `rights` (the rules of a Role), somebody
 asks who has only those; `hides` lists what they must not be told. The answer is waited for, so a situation has to last.
 `$ago90` is the time 90 s ago. With `later: SECONDS`, the checks run in the test, as in a command, with a clock that is ahead.
+With `mends: true`, the remedy is run in a shell, and all must then be well; `mends: gone` if the object must go, and else `mends`
+says what must be told then. `ask` may also be `forbidden ...`, the words of that command, or `refusal COMMAND`, whose error is given to it.
+situation_parts.py has further steps.
 
     - apply: OBJECT or [OBJECTS]           what has no namespace is deleted afterwards
     - make: [KIND/NAME, CHANGES]           a pod or a workload with the container `app`; see `workload`
@@ -25,15 +28,19 @@ import itertools
 import json
 import os
 import re
+import shlex
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import ExitStack, closing, suppress
 from functools import partial
 from pathlib import Path
 from typing import Any
 
 import yaml
+from click.testing import CliRunner
+from tests.support import situation_parts
 
+from navarch.cli.why import command
 from navarch.machinery.clock import rfc3339, rfc3339_micro
 from navarch.machinery.errors import StatusError
 from navarch.machinery.types import Obj
@@ -106,6 +113,7 @@ class Stage:
     def __init__(self, cluster: Cluster, afterwards: ExitStack) -> None:
         self.cluster, self.client, self.afterwards = cluster, cluster.client, afterwards
         self.namespace = f"s{next(_numbers)}"
+        self._refusals: dict[str, str] = {}
         self.client.create({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": self.namespace}})
         self.client.apply(
             {"apiVersion": "v1", "kind": "ServiceAccount", "metadata": {"name": "default"}}, self.namespace
@@ -128,7 +136,7 @@ class Stage:
                     {"status": {"conditions": [{"type": "Established", "status": "True"}]}},
                 )
             elif "namespace" not in made["metadata"]:
-                self.afterwards.callback(self._remove, made["kind"], made["metadata"]["name"])
+                self.afterwards.callback(self.remove, made["kind"], made["metadata"]["name"])
 
     def make(self, what: str, changes: Obj | None = None) -> None:
         kind, _, name = what.partition("/")
@@ -152,9 +160,9 @@ class Stage:
         }
         self.status(what, status)
 
-    def _remove(self, kind: str, name: str) -> None:
+    def remove(self, kind: str, name: str) -> None:
         with suppress(StatusError):
-            self.client.delete(kind, name)
+            self.client.delete(kind, name, self.namespace)
 
     def patch(self, what: str, patch: Obj, subresource: str = "") -> None:
         for kind, name in self._each(what):
@@ -179,6 +187,8 @@ class Stage:
         self.client.wait(lambda: all(_has(each, part) for each in self.find(what)))
 
     def ask(self, what: str, user: str = "", later: float = 0) -> Explanation:
+        if what.startswith(("forbidden ", "refusal ")):
+            return self._forbidden(what, user)
         obj = self.find(what)[0]
         question = Question(obj["apiVersion"], obj["kind"], self.namespace, obj["metadata"]["name"])
         if not user and not later:
@@ -188,6 +198,17 @@ class Stage:
             if later:
                 return explain(question, remote.fetch, time.time() + later)
             return Explanation.from_json(remote.fetch(question.path))
+
+    def _forbidden(self, what: str, user: str) -> Explanation:
+        words, error = shlex.split(what), ""
+        if words[0] == "refusal":
+            if what not in self._refusals:
+                self._refusals[what] = situation_parts.run(self, f"! {shlex.join(words[1:])}")
+            words, error = ["forbidden", "-"], self._refusals[what]
+        env = {"KUBECONFIG": str(self.cluster.kubeconfig_for(user) if user else self.cluster.kubeconfig)}
+        done = CliRunner().invoke(command, [*words, "-n", self.namespace, "-o", "json"], error, env, False)
+        assert done.stdout, done.output
+        return Explanation.from_json(json.loads(done.stdout))
 
     def grant(self, rules: list[Obj]) -> str:
         """Returns a user who has these rights in the namespace, and no others."""
@@ -210,20 +231,33 @@ def play(cluster: Cluster, situation: Obj) -> None:
         situation = json.loads(_filled(json.dumps(situation), stage.namespace))
         for step in situation.get("steps", ()):
             ((verb, arguments),) = step.items()
-            getattr(stage, verb)(*(arguments if isinstance(arguments, list) else [arguments]))
+            take = getattr(stage, verb) if hasattr(Stage, verb) else partial(getattr(situation_parts, verb), stage)
+            take(*(arguments if isinstance(arguments, list) else [arguments]))
         user = stage.grant(situation["rights"]) if "rights" in situation else ""
-        cause, remedy = situation.get("cause", ""), situation.get("remedy", "")
-        result, said = situation.get("result", "failed" if cause else "ok"), list[Explanation]()
+        ask = partial(stage.ask, situation["ask"], user, situation.get("later", 0))
+        said = _expect(cluster, ask, situation)
+        if mends := situation.get("mends"):
+            situation_parts.run(stage, said.remedy)
+            if mends == "gone":
+                kind, _, name = situation["ask"].partition("/")
+                cluster.client.wait(
+                    lambda: not cluster.client.list(kind, stage.namespace, fields=f"metadata.name={name}")
+                )
+            else:
+                _expect(cluster, ask, {} if mends is True else mends)
 
-        def holds() -> bool:
-            said[:] = [found := stage.ask(situation["ask"], user, situation.get("later", 0))]
-            more = all(like(str(found), f"*{each}*") for each in situation.get("finds", ()))
-            return more and found.result == result and like(found.cause, cause) and like(found.remedy, remedy)
 
-        with suppress(TimeoutError):
-            cluster.client.wait(holds, situation.get("seconds", SECONDS))
-            assert not [each for each in situation.get("hides", ()) if each in json.dumps(said[0].to_json())]
-            return
-        raise AssertionError(
-            f"expected {result}:\n{cause}\n  {remedy}\nbut why says:\n{said[0] if said else 'nothing'}"
-        )
+def _expect(cluster: Cluster, ask: Callable[[], Explanation], expected: Obj) -> Explanation:
+    cause, remedy = expected.get("cause", ""), expected.get("remedy", "")
+    result, said = expected.get("result", "failed" if cause else "ok"), list[Explanation]()
+
+    def holds() -> bool:
+        said[:] = [found := ask()]
+        more = all(like(str(found), f"*{each}*") for each in expected.get("finds", ()))
+        return more and found.result == result and like(found.cause, cause) and like(found.remedy, remedy)
+
+    with suppress(TimeoutError):
+        cluster.client.wait(holds, expected.get("seconds", SECONDS))
+        assert not [each for each in expected.get("hides", ()) if each in json.dumps(said[0].to_json())]
+        return said[0]
+    raise AssertionError(f"expected {result}:\n{cause}\n  {remedy}\nbut why says:\n{said[0] if said else 'nothing'}")

@@ -17,9 +17,11 @@ if TYPE_CHECKING:
     from navarch.machinery.types import Obj
     from navarch.why.engine import Fetch
     from navarch.why.explanation import Explanation
+    from navarch.why.remote import Remote
 
 USAGE = "ask navarch why KIND/NAME, navarch why connection POD SERVICE:PORT, navarch why url URL, or navarch why alone"
-FIRST_WORDS = ("pod", "deployment", "service", "ingress", "job", "node", "connection", "url")
+MOST_MESSAGE = 65536
+FIRST_WORDS = ("pod", "deployment", "service", "ingress", "job", "node", "connection", "url", "forbidden")
 
 
 class Asking(NamedTuple):
@@ -46,7 +48,13 @@ class Asking(NamedTuple):
 
     @contextmanager
     def connected(self) -> Generator[tuple[Fetch, str]]:
-        """Yields how to read the API as the context's user, and the namespace. What is refused ends the command."""
+        """Yields how to read the API as the context's user, and the namespace."""
+        with self.remote() as (remote, namespace):
+            yield remote.fetch, namespace
+
+    @contextmanager
+    def remote(self) -> Generator[tuple[Remote, str]]:
+        """Yields the server, and the namespace. What is refused ends the command."""
         from navarch.why.engine import Unknown
         from navarch.why.explanation import NotFound
         from navarch.why.remote import Remote
@@ -58,7 +66,7 @@ class Asking(NamedTuple):
             raise click.ClickException(f"context {kubeconfig['current-context']}: {error}") from None
         try:
             with closing(remote):
-                yield remote.fetch, self.namespace or kubeconfig["contexts"][0]["context"].get("namespace") or "default"
+                yield remote, self.namespace or kubeconfig["contexts"][0]["context"].get("namespace") or "default"
         except (Unknown, NotFound) as error:
             raise click.ClickException(printable(str(error))) from None
 
@@ -138,6 +146,29 @@ def _url(asking: Asking, text: str, method: str, headers: Sequence[str]) -> None
     asking.conclude(found, {"url": text})
 
 
+def _forbidden(asking: Asking, words: Sequence[str], user: str, groups: Sequence[str], everywhere: bool) -> None:
+    from navarch.why.explanation import Explanation
+    from navarch.why.forbidden import question
+    from navarch.why.forbidden.explain import explain
+
+    message = click.get_text_stream("stdin").read(MOST_MESSAGE) if list(words) == ["-"] else " ".join(words)
+    if groups and not user and not question.from_message(message):
+        raise click.UsageError("--as-group goes with --as")
+    with asking.remote() as (remote, namespace):
+        asked = question.from_message(message, groups)
+        if not asked and (finding := question.other_refusal(message, namespace)):
+            found = Explanation("The refusal", [finding._replace(check="message")])
+        elif asked or len(words) == 2:
+            who, where = question.user_named(user, groups), "" if everywhere else namespace
+            asked = asked or question.from_words(who, words[0], words[1], where, remote.fetch)
+            found = explain(asked, remote.fetch, remote.post)
+        else:
+            raise click.UsageError(
+                "ask navarch why forbidden VERB RESOURCE[/NAME], or give kubectl's error in 'quotes'"
+            )
+    asking.conclude(found, {})
+
+
 def _first_words(ctx: click.Context, param: click.Parameter, incomplete: str) -> list[str]:
     return [] if ctx.params.get("words") else [word for word in FIRST_WORDS if word.startswith(incomplete)]
 
@@ -156,9 +187,14 @@ def _first_words(ctx: click.Context, param: click.Parameter, incomplete: str) ->
 )
 @click.option("-X", "--method", default="GET", show_default=True, help="The method of the request for a URL.")
 @click.option("-H", "--header", "headers", multiple=True, help="A header of that request, as 'NAME: VALUE'.")
+@click.option("--as", "user", default="", help="Who is forbidden something. [default: you]")
+@click.option("--as-group", "groups", multiple=True, help="A group of that user.")
 @output_option
 @click.argument(
-    "words", metavar="[KIND/NAME | connection POD TARGET:PORT | url URL]", nargs=-1, shell_complete=_first_words
+    "words",
+    metavar="[KIND/NAME | connection POD TARGET:PORT | url URL | forbidden VERB RESOURCE]",
+    nargs=-1,
+    shell_complete=_first_words,
 )
 def command(
     name: str,
@@ -170,6 +206,8 @@ def command(
     protocol: str,
     method: str,
     headers: Sequence[str],
+    user: str,
+    groups: Sequence[str],
     output: str,
     words: Sequence[str],
 ) -> None:
@@ -183,11 +221,18 @@ def command(
     navarch why connection web-0 pod/db-0:5432
     navarch why connection web-0 192.0.2.7:514 --protocol udp
     navarch why url https://app.local/cart -X POST -H 'Version: beta'
+    navarch why forbidden list pods --as jane
+    kubectl get secrets 2>&1 | navarch why forbidden -
 
     It asks the cluster of your current context, in that context's namespace and with your rights, as kubectl does.
     The exit status is 1 where something stops the connection or the request.
     """
     asking = Asking(name, state_root, run_root, context, namespace, output)
+    if words and words[0] == "forbidden":
+        _forbidden(asking, words[1:], user, groups, everywhere)
+        return
+    if user or groups:
+        raise click.UsageError("--as goes only with forbidden")
     if words and everywhere:
         raise click.UsageError("-A goes with no object; name an object's namespace with -n")
     match words:

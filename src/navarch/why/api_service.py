@@ -8,9 +8,9 @@ from contextlib import suppress
 from navarch.apiserver.aggregation.remote import Remote, available_of, remote_of
 from navarch.client.resources import SERVICES
 from navarch.why import mending, service
-from navarch.why.connection import some
 from navarch.why.engine import Finding, Unknown
 from navarch.why.subject import Checks, Subject, brief
+from navarch.why.words import some
 
 
 def _available(subject: Subject) -> Iterator[Finding]:

@@ -16,6 +16,13 @@ from navarch.why.explanation import Explanation, NotFound, Question
 
 MOST_NAMES = 500
 """So many objects are compared with a name that is not there."""
+EVERYDAY = {
+    "claim": ("persistentvolumeclaims",),
+    "volume": ("persistentvolumes",),
+    "route": tuple(f"{each}routes" for each in ("http", "grpc", "tls", "tcp", "udp")),
+    "certificate": ("secrets", "certificatesigningrequests"),
+}
+"""Words that kubectl does not know, unless a custom resource is called so -> the resources that they may mean."""
 
 
 def discover(fetch: Fetch) -> Iterator[Served]:
@@ -36,9 +43,22 @@ def resolve(word: str, fetch: Fetch) -> Served:
     raise NotFound(f'the server has no resource type "{word}"; {hint}')
 
 
+def _everyday(word: str, name: str, namespace: str, fetch: Fetch) -> Served | None:
+    """Returns, of the resources that an everyday word may mean, the first that has an object of this name."""
+    if word not in EVERYDAY:
+        return None
+    served = list(discover(fetch))
+    meant = [each for called in (word, *EVERYDAY[word]) for each in served if called in each.short_names]
+    for each in meant:
+        with suppress(Unknown):
+            if fetch(each.resource.path(quote(namespace, safe=""), quote(name, safe=""))):
+                return each
+    return next(iter(meant), None)
+
+
 def ask(word: str, name: str, namespace: str, fetch: Fetch) -> Explanation:
     """Asks the server, and runs the checks here where it does not explain. Raises NotFound and Unknown."""
-    served = resolve(word, fetch)
+    served = _everyday(word.lower(), name, namespace, fetch) or resolve(word, fetch)
     question = Question(served.resource.api_version, served.kind, namespace, name)
     with suppress(Unknown):
         if get(answer := fetch(question.path), "findings") is not None:

@@ -17,10 +17,10 @@ from navarch.machinery.quantity import Quantity
 from navarch.machinery.trees import get
 from navarch.machinery.types import Obj, key_of
 from navarch.why import generic, mending, misfits
-from navarch.why.connection import some
 from navarch.why.engine import Finding, Unknown
 from navarch.why.misfits import anew
 from navarch.why.subject import Checks, Subject, brief
+from navarch.why.words import some
 
 SOURCES = {"PersistentVolumeClaim": resources.PERSISTENT_VOLUME_CLAIMS, "VolumeSnapshot": resources.VOLUME_SNAPSHOTS}
 

@@ -15,10 +15,10 @@ from navarch.ingress.gateway.translate import refusal
 from navarch.ingress.model import ANY_HOST
 from navarch.machinery.types import Obj
 from navarch.why import entrances, generic, mending, tls_secret
-from navarch.why.connection import some
 from navarch.why.engine import Finding, Unknown
 from navarch.why.proxies import missing_grant, missing_secret, proxy_trouble
 from navarch.why.subject import Checks, Subject, brief
+from navarch.why.words import some
 
 
 def _class_of(subject: Subject) -> Obj | None:

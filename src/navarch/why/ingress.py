@@ -16,10 +16,10 @@ from navarch.ingress.ingresses.translate import translate
 from navarch.ingress.model import CONTROLLER
 from navarch.machinery.types import Obj, key_of
 from navarch.why import entrances, mending, service, tls_secret
-from navarch.why.connection import some
 from navarch.why.engine import Finding, Unknown
 from navarch.why.proxies import missing_secret, missing_service, proxy_trouble, wrong_port
 from navarch.why.subject import Checks, Subject, brief
+from navarch.why.words import some
 
 MOST_BACKENDS = 10
 CLASS_ANNOTATION = "kubernetes.io/ingress.class"

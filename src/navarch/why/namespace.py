@@ -13,11 +13,11 @@ from navarch.client.resources import API_SERVICES
 from navarch.controllers.namespaces import FINALIZER
 from navarch.machinery.types import key_of
 from navarch.why import generic, mending
-from navarch.why.connection import some
 from navarch.why.engine import Facts, Finding, Unknown
 from navarch.why.explain import served_at
 from navarch.why.explanation import first_cause
 from navarch.why.subject import Checks, Subject, brief
+from navarch.why.words import some
 
 REMAINING = re.compile(r"([a-z0-9-]+)\.([a-z0-9.-]*) has \d+ resource instances")
 MOST = 4

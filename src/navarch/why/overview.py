@@ -8,7 +8,7 @@ from typing import NamedTuple
 
 from navarch.api.objects import controller_uid, is_terminal, uid_of
 from navarch.client.interface import Resource
-from navarch.client.resources import PODS
+from navarch.client.resources import PODS, SECRETS
 from navarch.machinery.types import Obj, key_of
 from navarch.why import engine
 from navarch.why.asking import discover
@@ -60,10 +60,11 @@ def survey(namespace: str, fetch: Fetch, now: float) -> Overview:
     inquiry, unseen = Inquiry(fetch, now), dict[str, None]()
     listed: dict[str, tuple[Resource, Obj]] = {}
     for resource in _resources(fetch, bool(namespace)):
+        query = {"limit": str(MOST_OBJECTS)} | (
+            {"fieldSelector": "type=kubernetes.io/tls"} if resource == SECRETS else {}
+        )
         try:
-            items = engine.settle(
-                partial(inquiry.facts.list, resource, namespace, limit=str(MOST_OBJECTS)), inquiry.facts, fetch
-            )
+            items = engine.settle(partial(inquiry.facts.list, resource, namespace, **query), inquiry.facts, fetch)
         except Unknown:
             unseen[resource.plural] = None
             continue

@@ -12,9 +12,9 @@ from navarch.ingress.issuer import ISSUE, wanted
 from navarch.ingress.upstreams import upstream
 from navarch.machinery.types import Key, Obj, key_of
 from navarch.why import mending, tls_secret
-from navarch.why.connection import some
 from navarch.why.engine import Finding, Unknown
 from navarch.why.subject import Subject, brief
+from navarch.why.words import some
 
 
 def proxy_trouble(subject: Subject, owner: Obj) -> Finding | None:

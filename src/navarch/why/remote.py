@@ -39,12 +39,20 @@ class Remote:
 
     def fetch(self, path: str) -> Any:
         """Implements `Fetch`."""
+        return self._request("GET", path)
+
+    def post(self, path: str, body: Obj) -> Any:
+        """Sends a review, which changes nothing, and returns it with its answer."""
+        return self._request("POST", path, orjson.dumps(body))
+
+    def _request(self, method: str, path: str, body: bytes | None = None) -> Any:
         if self._fetches <= 0:
             raise Unknown("there is more to look at than one answer has room for")
         self._fetches -= 1
         accept = f"{AGGREGATED}, application/json" if path in ROOTS else "application/json, */*"
+        headers = {**self._headers, "Accept": accept, **({"Content-Type": "application/json"} if body else {})}
         try:
-            self._connection.request("GET", self._root + path, headers={**self._headers, "Accept": accept})
+            self._connection.request(method, self._root + path, body, headers)
             answer = self._connection.getresponse()
             return decoded(answer.status, answer.getheader("Content-Type", ""), answer.read())
         except (OSError, http.client.HTTPException) as error:

@@ -14,11 +14,11 @@ from navarch.ingress.gateway.routes import Route, read_route
 from navarch.machinery.selectors import from_label_selector
 from navarch.machinery.types import Obj, key_of
 from navarch.why import entrances, mending, service
-from navarch.why.connection import some
 from navarch.why.engine import Finding, Unknown
 from navarch.why.explanation import first_cause
 from navarch.why.proxies import missing_grant, missing_service, wrong_port
 from navarch.why.subject import Checks, Subject, brief
+from navarch.why.words import some
 
 MOST = 8
 """So many parents, backends and rivals are looked at."""

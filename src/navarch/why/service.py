@@ -15,12 +15,13 @@ from navarch.machinery.names import parse_ip
 from navarch.machinery.trees import get
 from navarch.machinery.types import Obj, key_of
 from navarch.why import mending, names
-from navarch.why.connection import sockets_of, some
+from navarch.why.connection import sockets_of
 from navarch.why.engine import Finding, Unknown
 from navarch.why.explanation import first_cause
 from navarch.why.mending import label_list, via
 from navarch.why.selection import declared_ports, why_no_pod
 from navarch.why.subject import Checks, Subject, brief
+from navarch.why.words import some
 
 IN_CLUSTER = re.compile(r"(?P<name>[^.]+)(\.(?P<namespace>[^.]+)(\.svc(\.(?P<domain>.+))?)?)?")
 OWN_SLICES = {"endpointslice.kubernetes.io/managed-by": "endpointslice-controller.k8s.io"}

@@ -15,10 +15,10 @@ from navarch.machinery.clock import rfc3339
 from navarch.machinery.key_pairs import key_pair_problem
 from navarch.machinery.types import Obj, key_of
 from navarch.why import mending
-from navarch.why.connection import some
 from navarch.why.engine import Finding, Unknown
 from navarch.why.explanation import first_cause
 from navarch.why.subject import Checks, Subject, brief
+from navarch.why.words import some
 
 if TYPE_CHECKING:
     from cryptography import x509

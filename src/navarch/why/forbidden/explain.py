@@ -85,7 +85,9 @@ def explain(asked: Attributes, fetch: Fetch, post: Post) -> Explanation:
     who, deed, decision = _who(asked.user), _deed(asked), _decision(post, asked, own=own)
     said = brief(decision.get("reason")).removeprefix("RBAC: ")
     if decision.get("allowed"):
-        by = said or (f"the group {MASTERS} may do everything" if MASTERS in asked.user.groups else "no role decides it")
+        by = said or (
+            f"the group {MASTERS} may do everything" if MASTERS in asked.user.groups else "no role decides it"
+        )
         findings = [Finding("ok", f"{who} may {deed}: {by}", check="allowed")]
     elif decision.get("denied"):
         findings = [Finding("failed", f"{who} may not {deed}, whatever roles say: {said}", check="allowed")]

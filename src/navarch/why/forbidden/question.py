@@ -30,13 +30,21 @@ REFUSAL = re.compile(
     r'resource "(?P<resource>[^"]*)" in API group "(?P<group>[^"]*)"(?: in the namespace "(?P<namespace>[^"]*)")?)'
 )
 OTHER_REFUSALS = (
-    (r"(?:exceeded|failed) quota: ([\w.-]+)", "ResourceQuota {0} refuses it", "kubectl describe resourcequota/{0} -n {ns}"),
+    (
+        r"(?:exceeded|failed) quota: ([\w.-]+)",
+        "ResourceQuota {0} refuses it",
+        "kubectl describe resourcequota/{0} -n {ns}",
+    ),
     (
         r'violates PodSecurity "([\w:.]+)"',
         "the namespace allows only pods of the level {0}",
         "kubectl get namespace/{ns} --show-labels",
     ),
-    (r"namespace ([\w-]+) because it is being terminated", "namespace {0} is being deleted", "navarch why namespace/{0}"),
+    (
+        r"namespace ([\w-]+) because it is being terminated",
+        "namespace {0} is being deleted",
+        "navarch why namespace/{0}",
+    ),
     (
         r"error looking up service account ([\w-]+)/([\w.-]+): ",
         "the pod's ServiceAccount {1} does not exist",

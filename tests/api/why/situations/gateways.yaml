@@ -48,7 +48,7 @@
 - {name: a backend of another namespace, steps: [*other, make: [pod/web, {metadata: {namespace: $ns-b}}], service: [web, {}, $ns-b], *door, route: [HTTPRoute/shop, {backend: {namespace: $ns-b}}]], ask: httproute/shop, mends: true, cause: "*no ReferenceGrant*", remedy: "*"}
 - {name: a backend that is no Service, steps: [*door, route: [HTTPRoute/shop, {backend: {group: example.com, kind: Bucket}}]], ask: httproute/shop, cause: "*is not a Service.", remedy: "*"}
 - {name: a backend of type ExternalName, steps: [service: [web, {type: ExternalName, externalName: example.com}], *door, *shop], ask: httproute/shop, cause: "*of type ExternalName.", remedy: "*"}
-- {name: a backend without weight, steps: [*door, route: [HTTPRoute/shop, {backend: {weight: 0}}]], ask: httproute/shop, cause: "*no backend that gets anything.", remedy: "*"}
+- {name: a backend without weight, steps: [*svc, *door, route: [HTTPRoute/shop, {backend: {weight: 0}}]], ask: httproute/shop, cause: "*no backend that gets anything.", remedy: "*"}
 - {name: a redirect needs no backend, steps: [*door, route: [HTTPRoute/shop, {rules: [{filters: [{type: RequestRedirect, requestRedirect: {scheme: https}}]}]}]], ask: httproute/shop}
 - {name: an expression that is none, steps: [*door, route: [HTTPRoute/shop, {rules: [{matches: [{path: {type: RegularExpression, value: "/("}}]}]}]], ask: httproute/shop, cause: HTTPRoute shop is refused*, remedy: "*"}
 - {name: a route follows to the selector, steps: [*web, service: [web, {selector: {app: wbe}}], *door, *shop], ask: httproute/shop, cause: Service web selects*, remedy: "*"}
