@@ -141,9 +141,11 @@ def key_pair(changes: Obj) -> tuple[bytes, bytes]:
     """Makes a certificate for `hosts`, valid `from` and `until` so many days from now, with its key."""
     edwards = changes.get("key") == "ed25519"
     key = ed25519.Ed25519PrivateKey.generate() if edwards else ec.generate_private_key(ec.SECP256R1())
-    name, now = x509.Name.from_rfc4514_string(f"CN={HOST}"), datetime.datetime.now(datetime.UTC)
-    times = (now + datetime.timedelta(days=changes.get(word, days)) for word, days in (("from", -30), ("until", 90)))
-    builder = x509.CertificateBuilder(name, name, key.public_key(), 1, *(each.replace(tzinfo=None) for each in times))
+    name, now = x509.Name.from_rfc4514_string(f"CN={HOST}"), datetime.datetime.now(datetime.UTC).replace(tzinfo=None)
+    begins, ends = (
+        now + datetime.timedelta(days=changes.get(word, days)) for word, days in (("from", -30), ("until", 90))
+    )
+    builder = x509.CertificateBuilder(name, name, key.public_key(), 1, begins, ends)
     if hosts := changes.get("hosts", [HOST]):
         builder = builder.add_extension(x509.SubjectAlternativeName([x509.DNSName(each) for each in hosts]), False)
     pem = builder.sign(key, None if edwards else hashes.SHA256()).public_bytes(PEM)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import sys
 import time
 from collections.abc import Generator, Iterable, Sequence
 from contextlib import closing, contextmanager
@@ -147,11 +148,11 @@ def _url(asking: Asking, text: str, method: str, headers: Sequence[str]) -> None
 
 
 def _forbidden(asking: Asking, words: Sequence[str], user: str, groups: Sequence[str], everywhere: bool) -> None:
-    from navarch.why.explanation import Explanation
+    from navarch.why.explanation import Explanation, sentence
     from navarch.why.forbidden import question
     from navarch.why.forbidden.explain import explain
 
-    message = click.get_text_stream("stdin").read(MOST_MESSAGE) if list(words) == ["-"] else " ".join(words)
+    message = sys.stdin.read(MOST_MESSAGE) if list(words) == ["-"] else " ".join(words)
     if groups and not user and not question.from_message(message):
         raise click.UsageError("--as-group goes with --as")
     with asking.remote() as (remote, namespace):
@@ -166,7 +167,10 @@ def _forbidden(asking: Asking, words: Sequence[str], user: str, groups: Sequence
             raise click.UsageError(
                 "ask navarch why forbidden VERB RESOURCE[/NAME], or give kubectl's error in 'quotes'"
             )
-    asking.conclude(found, {})
+    if found.well:  # the sentence says more than "all is well"
+        asking.show(found.to_json(), (sentence(each.reason) for each in found.findings))
+    else:
+        asking.conclude(found, {})
 
 
 def _first_words(ctx: click.Context, param: click.Parameter, incomplete: str) -> list[str]:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import shlex
 from collections.abc import Iterator
 
 from navarch.api.certificates.certificatesigningrequest import APPROVED, DENIED, FAILED, decoded
@@ -27,7 +28,7 @@ def _request(subject: Subject) -> Iterator[Finding]:
     elif signer in SIGNERS and (problem := judged(subject.obj).problem):
         yield Finding("failed", f"the signer {signer} will refuse {subject}: {brief(problem)}", ANEW)
     elif not approved:
-        remedy = f"kubectl certificate approve {subject.name}"
+        remedy = f"kubectl certificate approve {shlex.quote(subject.name)}"
         yield Finding("failed", f"nobody has approved {subject}", remedy, [_asks_for(subject)])
     else:
         like = mending.nearest(signer, list(SIGNERS)) if signer not in SIGNERS else ""

@@ -124,7 +124,7 @@ def _consumer(subject: Subject) -> Finding:
         return Finding("waiting", reason, f"start a pod that has a volume with claimName: {subject.name}")
     if unplaced := [pod for pod in pods if not pod["spec"].get("nodeName")]:
         reason = f"{subject} gets its volume when pod {key_of(unplaced[0]).name} has a node"
-        found = subject.follow_pods(unplaced)
+        found = subject.follow_pods(unplaced) if subject.asked else None  # a pod that asks has a cause of its own
         return mending.via(found, reason) if found else Finding("waiting", reason, subject.kubectl("get", "--watch"))
     pod, node = key_of(pods[0]).name, pods[0]["spec"]["nodeName"]
     reason = f"{subject} waits for the scheduler to choose a node, and pod {pod} goes round it by its nodeName"
@@ -133,7 +133,8 @@ def _consumer(subject: Subject) -> Finding:
 
 
 def _provisioner(subject: Subject, storage_class: Obj) -> Finding:
-    provisioner = MIGRATED.get(storage_class["provisioner"], storage_class["provisioner"])
+    named: str = storage_class["provisioner"]
+    provisioner = MIGRATED.get(named, named)
     whose = f"the provisioner {provisioner} of class {key_of(storage_class).name}"
     if found := _source(subject) or _lost_node(subject):
         return found

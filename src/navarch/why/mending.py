@@ -21,7 +21,7 @@ MOST_NAMES = 1000
 def kubectl(verb: str, obj: Obj, more: str = "") -> str:
     namespace, name = key_of(obj)
     where = f" -n {namespace}" if namespace else ""
-    return f"kubectl {verb} {obj['kind'].lower()}/{name}{where} {more}".rstrip()
+    return f"kubectl {verb} {obj['kind'].lower()}/{shlex.quote(name)}{where} {more}".rstrip()
 
 
 def _argument(value: object) -> str:

@@ -8,12 +8,13 @@ from contextlib import suppress
 from typing import Any
 
 from navarch.api.objects import condition_of, controller_of, created_at, is_deleting, is_ready, is_terminal, time_of
-from navarch.client.resources import NODES, PERSISTENT_VOLUME_CLAIMS, STORAGE_CLASSES
+from navarch.client.resources import NODES, PERSISTENT_VOLUME_CLAIMS
 from navarch.machinery.trees import get
 from navarch.machinery.types import Obj
 from navarch.why import container, generic, node
 from navarch.why.container import Container
 from navarch.why.engine import Finding, Unknown
+from navarch.why.mending import via
 from navarch.why.subject import Checks, Subject, brief
 
 PREFIX = "/navarch/why/"
@@ -93,15 +94,9 @@ def _claims(pod: Subject) -> Iterator[Finding]:
         if claim is None:
             said = f"pod {pod.name} cannot start: there is no claim {name} in namespace {pod.namespace}"
             yield Finding("failed", said, f"kubectl get pvc -n {pod.namespace}  # make it, or correct claimName")
-        elif not claim["spec"].get("volumeName"):
-            wanted = claim["spec"].get("storageClassName", "")
-            if wanted and pod.facts.get(STORAGE_CLASSES, wanted) is None:
-                yield Finding(
-                    "failed",
-                    f"claim {name} gets no volume: no PersistentVolume of class {wanted} fits it, "
-                    "and there is no such class to make one",
-                    "make the volume, or the claim anew with a class of `kubectl get storageclass`, or with none",
-                )
+        elif get(claim, "status", "phase") != "Bound":
+            if (found := pod.follow(PERSISTENT_VOLUME_CLAIMS, claim)) and found.result == "failed":
+                yield via(found, f"pod {pod.name} needs claim {name}")
 
 
 def _node(pod: Subject) -> Iterator[Finding]:

@@ -9,6 +9,8 @@ from pathlib import Path
 from typing import Any
 from urllib.parse import urlsplit
 
+import orjson
+
 from navarch.client import kubeconfig
 from navarch.client.discovery import AGGREGATED, ROOTS
 from navarch.machinery.types import Obj

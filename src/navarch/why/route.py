@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import shlex
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
 
@@ -124,7 +125,7 @@ def _not_admitted(subject: Subject, parent: Obj, index: int, section: Section) -
     labels = part(selector, "matchLabels")
     with suppress(ValueError):
         if from_label_selector(selector).matches(labels) and labels and "kubernetes.io/metadata.name" not in labels:
-            pairs = mending.label_list(labels).replace(",", " ")
+            pairs = shlex.join(f"{key}={value}" for key, value in labels.items())
             remedy = f"kubectl label namespace/{subject.namespace} {pairs} --overwrite"
     return Finding("failed", f"{listener} selects namespaces by labels that {subject.namespace} does not have", remedy)
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import base64
+import shlex
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING
@@ -59,7 +60,7 @@ def untimely(certificate: x509.Certificate, now: float) -> str:
 
 
 def make(namespace: str, name: str) -> str:
-    return f"kubectl create secret tls {name} -n {namespace} --cert=tls.crt --key=tls.key"
+    return f"kubectl create secret tls {shlex.quote(name)} -n {shlex.quote(namespace)} --cert=tls.crt --key=tls.key"
 
 
 def renew(secret: Obj) -> str:

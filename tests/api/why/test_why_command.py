@@ -192,3 +192,15 @@ def test_an_explanation_ends_with_its_reads(shop: Cluster, monkeypatch: pytest.M
 def test_a_fork_explains_too(shop: Cluster) -> None:
     with shop.fork() as fork:
         assert fork.why("deploy/web").cause == CAUSE
+
+
+def test_an_everyday_word_finds_its_kind(shop: Cluster) -> None:
+    shop.client.apply("{apiVersion: v1, kind: Secret, metadata: {name: door}}", "other")
+    assert "Secret other/door" in why(shop.kubeconfig, "certificate/door -n other")
+    assert 'persistentvolumeclaims "data" not found' in why(shop.kubeconfig, "claim data", 1)
+
+
+def test_forbidden_ends_with_1_and_tells_nobody_of_others(shop: Cluster) -> None:
+    assert why(shop.kubeconfig, "forbidden list pods --as jane", 1).startswith("User jane may not list pods")
+    assert why(shop.kubeconfig, "forbidden list pods").startswith("User kubernetes-admin may list pods")
+    assert "subjectaccessreviews" in why(shop.kubeconfig_for("jane"), "forbidden list pods --as joe", 1)
