@@ -224,7 +224,7 @@ def test_why_names_the_storage_class_that_is_missing(cluster: Cluster, address: 
         {"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": {"name": "pages"}, "spec": claim},
         {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "stored"}, "spec": {"volumes": volumes, "containers": containers}},
     )  # fmt: skip
-    why = "claim pages gets no volume: no PersistentVolume of class gp2 fits it, and there is no such class"
+    why = "PersistentVolumeClaim pages names the StorageClass gp2, which does not exist"
     wait_for("it says why", lambda: why in cluster.navarch("why", "pod/stored").stdout)
     cluster.kubectl("delete", "pod/stored", "pvc/pages")
     cluster.kubectl("run", "stored", "--image=nginx", f'--overrides={{"spec":{json.dumps({"volumes": volumes})}}}')

@@ -75,10 +75,10 @@ def _differences(claim: Obj, volume: Obj, *, selected: bool) -> Iterable[tuple[s
 
 def of(subject: Subject, volume: Obj, *, selected: bool = True) -> Misfit | None:
     """Returns how a volume does not fit the subject. The selector of a claim that names its volume does not count."""
-    if is_deleting(volume):
-        return Misfit(volume, ["is being deleted"], {}, taken=True)
     differences = list(_differences(subject.obj, volume, selected=selected))
     reasons, spec = [each for each, _ in differences], {k: v for _, each in differences for k, v in each.items()}
+    if is_deleting(volume):
+        return Misfit(volume, ["is being deleted", *reasons], spec, taken=True)
     if volume["spec"].get("claimRef") and not matching.bound_to(volume, subject.obj):
         if get(volume, "status", "phase") in ("Released", "Failed"):
             return Misfit(volume, [f"is still kept for the deleted claim {holder(volume)}", *reasons], spec, True)

@@ -95,7 +95,8 @@ def _claims(pod: Subject) -> Iterator[Finding]:
             said = f"pod {pod.name} cannot start: there is no claim {name} in namespace {pod.namespace}"
             yield Finding("failed", said, f"kubectl get pvc -n {pod.namespace}  # make it, or correct claimName")
         elif get(claim, "status", "phase") != "Bound":
-            if (found := pod.follow(PERSISTENT_VOLUME_CLAIMS, claim)) and found.result == "failed":
+            found = pod.follow(PERSISTENT_VOLUME_CLAIMS, claim)
+            if found and found.result == "failed":
                 yield via(found, f"pod {pod.name} needs claim {name}")
 
 

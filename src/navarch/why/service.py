@@ -213,6 +213,11 @@ def _see_slices(subject: Subject) -> str:
 
 
 def _without_selector(subject: Subject, has_ready: bool) -> Finding | None:
+    if (subject.namespace, subject.name) == ("default", "kubernetes") and not has_ready:
+        return Finding(
+            "ok",
+            f"{subject} is the API server's own, which has no endpoint while it listens only on the loopback address",
+        )
     if not (slices := _slices(subject)):
         remedy = f"give it a selector, or make an EndpointSlice with the label {SERVICE_NAME}={subject.name}"
         with suppress(Unknown):

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import shlex
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 
@@ -53,7 +54,7 @@ class Subject:
     def kubectl(self, verb: str, more: str = "") -> str:
         """Returns a command for the object: `kubectl describe deployment/web -n shop`."""
         where = f" -n {self.namespace}" if self.namespace else ""
-        return f"kubectl {verb} {self.obj['kind'].lower()}/{self.name}{where} {more}".rstrip()
+        return f"kubectl {verb} {self.obj['kind'].lower()}/{shlex.quote(self.name)}{where} {more}".rstrip()
 
     def follow(self, resource: Resource, obj: Obj) -> Finding | None:
         """Returns the first cause of another object, to be yielded as it is; None where that is well."""
