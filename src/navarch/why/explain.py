@@ -15,6 +15,7 @@ from navarch.why.subject import Subject
 
 MOST_STEPS = 8
 """So far the checks follow from one object to the next."""
+ON_ITS_WAY = " is on its way: "
 API_VERSION = re.compile(r"([a-z0-9][a-z0-9.-]*/)?[a-z0-9][a-z0-9-]*")
 
 
@@ -47,6 +48,18 @@ def _find(facts: Facts, question: Question) -> tuple[Resource, Obj]:
     raise NotFound(f'{asked.plural} "{question.name}" not found' + (f" in namespace {namespace}" if namespace else ""))
 
 
+def _consistent(findings: Sequence[Finding]) -> Sequence[Finding]:
+    """Takes back that an object is on its way where another check has found it broken. The counts stay."""
+    if all(each.result != "failed" for each in findings):
+        return findings
+    return [
+        each._replace(reason=each.reason.replace(ON_ITS_WAY, ": "), remedy="")
+        if each.result == "waiting" and ON_ITS_WAY in each.reason
+        else each
+        for each in findings
+    ]
+
+
 class Inquiry:
     """Runs the checks of objects on the same facts, once for each object."""
 
@@ -62,6 +75,8 @@ class Inquiry:
             self._found[key] = ()  # for a check that comes back to this object
             self._steps += 1
             subject = Subject(self.facts, resource, obj, self._now, self.findings_of, asked)
-            self._found[key] = list(engine.run(kinds.checks_of(resource), subject, self.facts, self._fetch))
+            self._found[key] = _consistent(
+                list(engine.run(kinds.checks_of(resource), subject, self.facts, self._fetch))
+            )
             self._steps -= 1
         return self._found.get(key, ())

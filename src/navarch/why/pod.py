@@ -131,6 +131,8 @@ def _unscheduled(pod: Subject, scheduling: Obj) -> Finding:
     if waits := scheduling.get("waits"):
         return Finding("waiting", f"pod {pod.name} is on no node yet: {brief(waits)}", watch)
     if message := (condition_of(pod.status, "PodScheduled") or {}).get("message"):
+        if "unbound immediate PersistentVolumeClaims" in message:  # the check of claims finds one that is broken
+            return Finding("waiting", f"pod {pod.name} gets a node once its claims have their volumes", watch)
         said = brief(re.split(r" (?:no new claims to deallocate, )?preemption: ", message)[0])
         remedy = scheduling.get("change") or ("kubectl describe nodes" if "0/" in said else pod.kubectl("describe"))
         return Finding("failed", f"no node takes pod {pod.name}: {said}", remedy)

@@ -66,7 +66,8 @@
   ask: job/web
   cause: Container app of pod web-* has failed with exit code 127 (a command was not found).
   remedy: kubectl logs web-* -n $ns -c app
-  finds: ['is on its way']
+  finds: ['Job web: 0 of 1 done']
+  hides: [on its way]
 
 - name: a Job whose failed pods are gone
   steps:

@@ -87,6 +87,15 @@
   cause: 'No node takes pod web: 0/2 nodes are available: 2 node(s) were too hot.'
   remedy: kubectl describe nodes
 
+- name: a pod that waits for its claims is not broken
+  steps:
+    - make: [pod/web, {pod: {schedulerName: cool}}]
+    - status: [pod/web, {conditions: [{type: PodScheduled, status: "False", message: "0/2 nodes are available: pod has unbound immediate PersistentVolumeClaims."}]}]
+  ask: pod/web
+  result: waiting
+  cause: Pod web gets a node once its claims have their volumes.
+  remedy: kubectl get pod/web -n $ns --watch
+
 - name: room is being made by preemption
   steps:
     - make: [pod/web, {pod: {schedulerName: cool}}]
