@@ -36,6 +36,19 @@ def why(cluster: Cluster, target: str) -> str:
     return cluster.navarch("why", "connection", "p1", target, check=False).stdout
 
 
+def test_why_judges_a_service_by_real_sockets_and_finds_the_clusters_own_well(shop: Cluster) -> None:
+    said = shop.navarch("why", "service/web").stdout
+    assert said.startswith("Service web sends port 81 to 81/TCP, but pod p2 listens there only at 127.0.0.1.")
+    assert "sends port 80 to 80/TCP, where pod p2 listens" in said
+
+    def troubles() -> list[str]:
+        found = json.loads(shop.navarch("why", "-A", "-o", "json").stdout)["troubles"]
+        names = [name for each in found for name in each["objects"]]
+        return [name for name in names if name.startswith(("service/", "apiservice/", "secret/"))]
+
+    wait_for("only that Service is not well", lambda: troubles() == ["service/web in default"])
+
+
 def test_every_node_answers_its_own_pods_and_follows_the_corefile(shop: Cluster) -> None:
     text = shop.get("configmap", "coredns", "-n", "kube-system")["data"]["Corefile"]
     text += "test {\n hosts {\n 192.0.2.7 nas.test\n }\n}\n"
