@@ -59,6 +59,15 @@ def wait_for_proxies(cluster: Cluster, version: str, /, **headers: str) -> None:
     wait_for(f"all answer {version}", lambda: all(ask(each, **headers) == version for each in places))
 
 
+def wait_until_well(cluster: Cluster, what: str) -> None:
+    def well() -> bool:
+        said = cluster.navarch("why", what).stdout
+        assert "all is well" in said, said
+        return True
+
+    wait_for(f"why finds {what} well", well)
+
+
 def route(cluster: Cluster, host: str, version: str) -> None:
     rules = [{"backendRefs": [{"name": f"shop-{version}", "port": 80}]}]
     spec = {"parentRefs": [{"name": "shop"}], "hostnames": [host], "rules": rules}
@@ -84,6 +93,8 @@ def test_the_example_splits_by_weight_and_by_header_in_both_families(shop: Clust
         assert 0 < answers["b"] < 70
         assert {ask(address, version="b") for _ in range(10)} == {"b"}
     wait_for("the access log", lambda: "shop-b" in shop.kubectl("logs", "-l", PROXY).stdout)
+    for each in shop.get("gateways,httproutes")["items"]:
+        wait_until_well(shop, f"{each['kind']}/{each['metadata']['name']}")
 
 
 def test_no_request_fails_while_endpoints_and_routes_change_and_the_control_plane_dies(shop: Cluster) -> None:
@@ -140,6 +151,7 @@ def test_an_ingress_fans_out_and_gets_a_new_certificate_without_a_failed_request
             return shown
 
     wait_for("all proxies have it", lambda: all(certificate() for _ in range(30)))
+    wait_until_well(shop, "ingress/shop")
     first = certificate()
     with never_failing(certificate):
         shop.kubectl("patch", "secret/issued", "-p", '{"data": {"ca.crt": null}}')  # so it is issued anew
