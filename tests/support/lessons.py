@@ -66,6 +66,14 @@ class Learner:
 
         wait_for(f"the judge says {symptom}", shows)
 
+    def asks_why(self) -> None:
+        """Types the questions to which the hints lead, and expects that they are understood."""
+        for line in commands("\n".join(self.exercise().hints)):
+            if line.startswith("navarch why"):
+                said = self.navarch(*line.split()[1:])
+                print("@@", self.exercise().faults[0].name, line, "\n" + said)
+                assert said and "Usage:" not in said, said
+
     def types_the_solution(self) -> None:
         lines = commands(self.learn("solution"))
         assert lines
@@ -96,6 +104,7 @@ def play_every_fault(
             assert "own namespace learn-" in " ".join(learner.learn("start", name, "--seed", str(seed)).split())
         for learner in learners:
             learner.sees_the_fault()
+            learner.asks_why()
         for learner in learners:
             learner.types_the_solution()
         for learner in learners:

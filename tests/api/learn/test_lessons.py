@@ -61,6 +61,7 @@ def test_the_screen_leads_from_nothing_to_a_repair(learner: Learner) -> None:
 def test_the_solution_repairs_the_fault(learner: Learner, lesson: str, seed: int) -> None:
     learner.learn("start", lesson, "--seed", str(seed))
     learner.sees_the_fault()
+    learner.asks_why()
     learner.types_the_solution()
     learner.passes()
 

@@ -42,7 +42,7 @@ hints:
 
       kubectl get pods
   - |
-    `navarch why` says what holds a pod up:
+    `navarch why` says what holds a pod up. If it finds no such pod, that is your answer, too.
 
       navarch why pod app-{{m}}-{{s}}
 faults:

@@ -44,7 +44,7 @@ hints:
       kubectl drain node-{{m}}
       kubectl get deployments
   - |
-    Ask about the one that is different:
+    Ask about the one that is different. "All is well" means only that it has what it asks for: does it ask for a pod?
 
       navarch why deployment app-{{m}}-{{s}}
 faults:

@@ -41,10 +41,11 @@ hints:
       kubectl get rolebindings -o wide
       kubectl describe role support
   - |
-    Ask about one deed at a time:
+    Ask about one deed at a time. The answer names the binding that allows it, or a role that would:
 
-      kubectl auth can-i get pods --subresource=log --as kim
-      kubectl auth can-i get secrets --as kim
+      navarch why forbidden list pods --as kim
+      navarch why forbidden get secrets --as kim
+      kubectl logs web --as kim 2>&1 | navarch why forbidden -
 faults:
   - name: wrong-user
     values: {user: Kim}
