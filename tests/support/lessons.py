@@ -71,7 +71,6 @@ class Learner:
         for line in commands("\n".join(self.exercise().hints)):
             if line.startswith("navarch why"):
                 said = self.navarch(*line.split()[1:])
-                print("@@", self.exercise().faults[0].name, line, "\n" + said)
                 assert said and "Usage:" not in said, said
 
     def types_the_solution(self) -> None:

@@ -41,10 +41,9 @@ hints:
       kubectl get rolebindings -o wide
       kubectl describe role support
   - |
-    Ask about one deed at a time. The answer names the binding that allows it, or a role that would:
+    Ask about what kim needs. The answer names the role that allows it, or one that would. Is it the right one?
 
       navarch why forbidden list pods --as kim
-      navarch why forbidden get secrets --as kim
       kubectl logs web --as kim 2>&1 | navarch why forbidden -
 faults:
   - name: wrong-user
