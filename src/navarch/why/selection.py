@@ -79,7 +79,7 @@ def _guess(subject: Subject, pod: Obj) -> tuple[float, str]:
     declared = {each["containerPort"] for each in declared_ports(pod)}
     serves = any(target_port(pod, port) in declared for port in subject.spec.get("ports") or ())
     named = any(labels[key] == subject.name for _, key in pairs)
-    score = sum(weight for weight, _ in pairs) + (0.4 if serves or named else 0.0)
+    score = sum(weight for weight, _ in pairs) + 0.4 * (serves + named)
     return score, label_list({key: labels[key] for _, key in pairs})
 
 

@@ -18,6 +18,7 @@
    cause: "*selects app=web,tier=front*pod web has app=web.", remedy: "* app=web"}
 - {name: the nearest of several pods, steps: [make: pod/api, *web, make: pod/db, service: [x, {selector: {app: webs}}]], ask: svc/x, cause: "*pod web has app=web.", remedy: "*app=web"}
 - {name: the pod with the Service's port is meant, steps: [make: pod/db, *http, service: [x, {selector: {app: frontend}, ports: [{port: 8080}]}]], ask: svc/x, cause: "*pod web has app=web.", remedy: "*app=web"}
+- {name: name and port together count for more than a likeness, steps: [make: pod/visitor, *http, service: [web, {selector: {app: store}, ports: [{port: 8080}]}]], ask: svc/web, cause: "*pod web has app=web.", remedy: "*app=web"}
 - {name: an unlike pod is not offered, steps: [make: pod/db, service: frontend], ask: svc/frontend, cause: "Service frontend selects app=frontend, which no pod has.", remedy: kubectl get pods -n $ns --show-labels}
 - {name: a namespace without pods, steps: [service: lonely], ask: svc/lonely, cause: "*namespace $ns has no pods.", remedy: start pods with the labels app=lonely}
 - {name: the pods are in another namespace, steps: [namespace: $ns-b, make: [pod/far, {metadata: {namespace: $ns-b}}], service: far], ask: svc/far, cause: "*the pods with app=far are in $ns-b.", remedy: make the Service in namespace $ns-b*}
