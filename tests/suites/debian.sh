@@ -35,8 +35,10 @@ case $(dpkg-query -W -f '${Version}' containerd) in
      navarch logs apart | grep -q ' 65536 *65536$' ;;
 esac
 navarch get nodes,pods -A -o wide
+navarch get --raw /navarch/dashboard/packages/preact.js >/dev/null                  # it is there, though npm is not
+.venv/bin/python tests/suites/first_minutes.py README.md "$name"
 {
-  printf -- '- %s: script/up twice, a Service by address and by name: passed. ' "$release"
+  printf -- '- %s: script/up twice, a Service by address and by name, the first minutes of the README: passed. ' "$release"
   dpkg-query -W -f '${Package} ${Version}, ' containerd crun nftables python3; echo
 } | sed 's/, $//' >&3
 END

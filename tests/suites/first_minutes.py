@@ -16,6 +16,7 @@ from collections.abc import Sequence
 from pathlib import Path
 
 HEADING = "## The first five minutes"
+OWN_APPLICATION, ROLLED_OUT = "## Your own application", "kubectl rollout status deployment/hello"
 PROMPT = "<<ready %d>>"
 PATIENCE = 180.0
 CTRL_C = "\x03"
@@ -24,12 +25,15 @@ EXPECTED = {
     "kubectl get nodes": "Running",
     "curl ": WELCOME,
     "kubectl rollout undo": "rolled back",
-    "navarch why": "node",
+    "navarch learn": "navarch learn start",
+    "navarch why deployment": "nginx:1.0-missing",
+    "navarch trace": "scheduler",
     "navarch status": "Ready",
     "navarch down": "is down",
 }
 """How a command begins -> what its reader sees."""
 TYPED: dict[str, Sequence[tuple[str, str]]] = {
+    "navarch dashboard": (("http://127.0.0.1:", CTRL_C),),
     "kubectl run -it": (("/ #", "wget -qO- ngx"), (WELCOME, "exit")),
     "kubectl exec -it": (("#", "nginx -v"), ("nginx version", "exit")),
     "kubectl logs -f": (("", CTRL_C),),
@@ -96,8 +100,9 @@ def main() -> None:
     readme, cluster = sys.argv[1:]
     shell = Shell()
     try:
-        for command in commands(Path(readme).read_text()):
-            command = command.replace("pod NAME", "pod $(kubectl get pods -o name | sed -n 's|^pod/||p;q')")
+        text = Path(readme).read_text()
+        *first, down = commands(text)
+        for command in (*first, *commands(text, OWN_APPLICATION)[:-1], ROLLED_OUT, down):  # the last needs Docker
             run(shell, command.replace("navarch down", f"navarch down --name {cluster}"))
     finally:
         os.kill(shell.pid, signal.SIGHUP)
