@@ -9,13 +9,14 @@ from urllib.parse import quote, urlencode
 
 from navarch.api.objects import controller_of, labels_of, time_of
 from navarch.client.resources import CONFIG_MAPS, PODS, SECRETS
+from navarch.machinery.patterns import compiled
 from navarch.machinery.tables import duration
 from navarch.machinery.trees import get
 from navarch.machinery.types import Obj, key_of
 from navarch.why.asking import MOST_NAMES, nearest
 from navarch.why.engine import Finding, Unknown
 from navarch.why.subject import Subject, brief, last_seen
-from navarch.why.words import counted, some
+from navarch.why.words import counted, some, word
 
 SIGNALS = {
     1: "SIGHUP",
@@ -43,9 +44,9 @@ PULLS = (
     ("no space left", "the node's disk is full", "node"),
 )
 """Words in a runtime's error, what they mean, and which remedy helps."""
-NO_PROGRAM = re.compile(r"executable file [`'\"]?.*not found|no such file or directory", re.IGNORECASE)
-MISSING = re.compile(r'(configmap|secret) "([^"]+)" not found')
-MISSING_KEY = re.compile(r"couldn't find key (\S+) in (ConfigMap|Secret) [^/\s]*/(\S+)")
+NO_PROGRAM = compiled(r"(?i)executable file [`'\"]?.*not found|no such file or directory")
+MISSING = compiled(r'(configmap|secret) "([^"]+)" not found')
+MISSING_KEY = compiled(r"couldn't find key (\S+) in (ConfigMap|Secret) [^/\s]*/(\S+)")
 STARTING = ("", "ContainerCreating", "PodInitializing")
 PATIENCE_SECONDS = 30
 """A container without a probe gets ready well within this."""
@@ -70,9 +71,9 @@ class Container(NamedTuple):
         """Names the object in which it is changed, such as `deployment/web`; empty where that cannot be changed."""
         owner, hashed = controller_of(self.pod.obj) or {}, labels_of(self.pod.obj).get("pod-template-hash")
         if owner.get("kind") == "ReplicaSet" and hashed:
-            return f"deployment/{owner['name'].removesuffix(f'-{hashed}')} -n {self.pod.namespace}"
+            return f"deployment/{word(owner['name'].removesuffix(f'-{hashed}'))} -n {self.pod.namespace}"
         if owner.get("kind") in ("StatefulSet", "DaemonSet"):
-            return f"{owner['kind'].lower()}/{owner['name']} -n {self.pod.namespace}"
+            return f"{owner['kind'].lower()}/{word(owner['name'])} -n {self.pod.namespace}"
         return ""
 
     def edit(self, field: str) -> str:
@@ -137,7 +138,7 @@ def _kept_waiting(container: Container, reason: str, message: str) -> Finding:
         )
     if reason == "ErrImageNeverPull" and "cannot be made" not in message:
         said = f"{container} cannot start: image {image} is not on the node, and its imagePullPolicy is Never"
-        return Finding("failed", said, f"navarch image load {image}")
+        return Finding("failed", said, f"navarch image load {word(image, 'IMAGE')}")
     if found := missing_reference(container.pod, str(container), message):
         return found
     if "runAsNonRoot" in message or "non-root policy" in message:
@@ -160,7 +161,7 @@ def _not_pulled(container: Container, message: str) -> Finding:
     secret = "kubectl create secret docker-registry NAME --docker-server=HOST --docker-username=USER"
     remedies = {
         "image": container.set_image(),
-        "load": f"navarch image load {image}",
+        "load": f"navarch image load {word(image, 'IMAGE')}",
         "login": f"{secret} --docker-password=PASSWORD -n {pod.namespace}  # and name it in imagePullSecrets",
         "node": f"kubectl describe node/{pod.spec.get('nodeName')}",
     }
@@ -181,7 +182,7 @@ def missing_reference(pod: Subject, who: str, message: str) -> Finding | None:
             if meant := nearest(name, (key_of(each).name for each in others)):
                 details.append(f"did you mean ConfigMap {meant}?")
         create = "configmap" if kind == "ConfigMap" else "secret generic"
-        remedy = f"kubectl create {create} {name} {where} --from-literal=KEY=VALUE"
+        remedy = f"kubectl create {create} {word(name)} {where} --from-literal=KEY=VALUE"
         return Finding("failed", f'{who} cannot start: {kind} "{name}" not found', remedy, details)
     if found := MISSING_KEY.search(message):
         key, kind, name = found.groups()
@@ -189,7 +190,8 @@ def missing_reference(pod: Subject, who: str, message: str) -> Finding | None:
             source = pod.facts.get(CONFIG_MAPS if kind == "ConfigMap" else SECRETS, name, pod.namespace)
             details.append(f"its keys are: {some(sorted(get(source, 'data', default=()))) or 'none'}")
         field = "data" if kind == "ConfigMap" else "stringData"
-        remedy = f"""kubectl patch {kind.lower()}/{name} {where} -p '{{"{field}":{{"{key}":"VALUE"}}}}'"""
+        patch = f'{{"{field}":{{"{word(key, "KEY")}":"VALUE"}}}}'
+        remedy = f"kubectl patch {kind.lower()}/{word(name)} {where} -p '{patch}'"
         return Finding("failed", f"{who} cannot start: {kind} {name} has no key {key}", remedy, details)
     return None
 

@@ -14,6 +14,7 @@ from navarch.machinery.trees import get
 from navarch.why import workloads
 from navarch.why.engine import Finding
 from navarch.why.subject import Checks, Subject
+from navarch.why.words import word
 
 LATE_SECONDS = 30
 """A controller that runs has made a Job within this."""
@@ -63,7 +64,7 @@ def _overdue(cron: Subject) -> Iterator[Finding]:
     running, deadline = get(cron.status, "active", 0, "name"), cron.spec.get("startingDeadlineSeconds")
     if running and cron.spec.get("concurrencyPolicy") == "Forbid":
         said = f"{cron} starts no Job while Job {running} is at work, since its concurrencyPolicy is Forbid"
-        yield Finding("waiting", said, f"navarch why job/{running} -n {cron.namespace}")
+        yield Finding("waiting", said, f"navarch why job/{word(running)} -n {cron.namespace}")
     elif deadline is not None and deadline < 10:
         said = f"{cron} misses its times: its startingDeadlineSeconds of {deadline} is too short"
         yield Finding("failed", said, cron.kubectl("patch", """-p '{"spec":{"startingDeadlineSeconds":60}}'"""))

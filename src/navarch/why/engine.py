@@ -29,6 +29,12 @@ class Finding(NamedTuple):
     check: str = ""
     """Filled in by `run`."""
 
+    def harmless(self) -> Finding:
+        """Returns it with no line that a stranger begins, and without a remedy that would press keys when it is pasted."""
+        details = self.details and [line.replace("\n", " ") for line in self.details]
+        remedy = self.remedy if self.remedy.isprintable() else ""
+        return self._replace(reason=self.reason.replace("\n", " "), details=details, remedy=remedy)
+
 
 class Unknown(Exception):
     """Something cannot be found out, most often because the user may not see it. The message says why."""
@@ -97,7 +103,7 @@ def run(
                 continue
             except Unknown as unknown:
                 found.append(Finding("unknown", str(unknown)))
-            yield from (finding._replace(check=name) for finding in found)
+            yield from (finding.harmless()._replace(check=name) for finding in found)
             break
 
 

@@ -13,6 +13,7 @@ from navarch.why import workloads
 from navarch.why.engine import Finding
 from navarch.why.explain import served_at
 from navarch.why.subject import Checks, Subject, brief
+from navarch.why.words import word
 
 NO_REQUEST = re.compile(r"missing request for (\S+)(?: in container (\S+))?")
 NO_API = re.compile("not find the requested resource|unable to handle the request|no custom metrics API|404 page")
@@ -21,7 +22,8 @@ METRICS_SECONDS = 120
 
 
 def _named(hpa: Subject) -> str:
-    return f"{hpa.spec['scaleTargetRef']['kind'].lower()}/{hpa.spec['scaleTargetRef']['name']} -n {hpa.namespace}"
+    target: Obj = hpa.spec["scaleTargetRef"]
+    return f"{word(target['kind'].lower(), 'KIND')}/{word(target['name'])} -n {hpa.namespace}"
 
 
 def _target(hpa: Subject) -> Iterator[Finding]:
@@ -57,10 +59,9 @@ def _requests(hpa: Subject) -> Iterator[Finding]:
 
 
 def _no_request(hpa: Subject, resource: str, container: str | None) -> Finding:
-    which, only = (f"container {container}", f" -c {container}") if container else ("a container", "")
-    remedy = (
-        f"kubectl set resources {_named(hpa)}{only} --requests={resource}={'100m' if resource == 'cpu' else '128Mi'}"
-    )
+    which, only = (f"container {container}", f" -c {word(container)}") if container else ("a container", "")
+    request = f"{word(resource)}={'100m' if resource == 'cpu' else '128Mi'}"
+    remedy = f"kubectl set resources {_named(hpa)}{only} --requests={request}"
     return Finding(
         "failed", f"autoscaler {hpa.name} cannot work out a percentage: {which} requests no {resource}", remedy
     )

@@ -11,6 +11,7 @@ from navarch.apiserver.aggregation.remote import remote_of
 from navarch.client.interface import Resource
 from navarch.client.resources import API_SERVICES
 from navarch.controllers.namespaces import FINALIZER
+from navarch.machinery.patterns import compiled
 from navarch.machinery.types import key_of
 from navarch.why import generic, mending
 from navarch.why.engine import Facts, Finding, Unknown
@@ -19,7 +20,7 @@ from navarch.why.explanation import first_cause
 from navarch.why.subject import Checks, Subject, brief
 from navarch.why.words import some
 
-REMAINING = re.compile(r"([a-z0-9-]+)\.([a-z0-9.-]*) has \d+ resource instances")
+REMAINING = compiled(r"([a-z0-9-]+)\.([a-z0-9.-]*) has \d+ resource instances").expression
 MOST = 4
 """So many kinds are looked into, and so many objects of each."""
 

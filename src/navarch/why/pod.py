@@ -9,6 +9,7 @@ from typing import Any
 
 from navarch.api.objects import condition_of, controller_of, created_at, is_deleting, is_ready, is_terminal, time_of
 from navarch.client.resources import NODES, PERSISTENT_VOLUME_CLAIMS
+from navarch.machinery.patterns import compiled
 from navarch.machinery.trees import get
 from navarch.machinery.types import Obj
 from navarch.why import container, generic, node
@@ -32,7 +33,7 @@ START_FAILURES = {
     "Failed": "its node cannot prepare it",
 }
 """The reasons of events about a pod whose status says only ContainerCreating."""
-VOLUME_KEY = re.compile(r'volume "([^"]+)".*references non-existent (?:config|secret) key: (\S+)')
+VOLUME_KEY = compiled(r'volume "([^"]+)".*references non-existent (?:config|secret) key: (\S+)')
 
 
 def path(namespace: str, name: str) -> str:

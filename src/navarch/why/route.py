@@ -124,7 +124,8 @@ def _not_admitted(subject: Subject, parent: Obj, index: int, section: Section) -
     selector, remedy = part(section.namespaces, "selector"), _edit(parent)
     labels = part(selector, "matchLabels")
     with suppress(ValueError):
-        if from_label_selector(selector).matches(labels) and labels and "kubernetes.io/metadata.name" not in labels:
+        # Kubernetes' own labels do more than select: one of them lets a namespace have privileged pods.
+        if from_label_selector(selector).matches(labels) and labels and not any("kubernetes.io/" in k for k in labels):
             pairs = shlex.join(f"{key}={value}" for key, value in labels.items())
             remedy = f"kubectl label namespace/{subject.namespace} {pairs} --overwrite"
     return Finding("failed", f"{listener} selects namespaces by labels that {subject.namespace} does not have", remedy)

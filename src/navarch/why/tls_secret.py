@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import base64
-import shlex
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING
@@ -19,7 +18,7 @@ from navarch.why import mending
 from navarch.why.engine import Finding, Unknown
 from navarch.why.explanation import first_cause
 from navarch.why.subject import Checks, Subject, brief
-from navarch.why.words import some
+from navarch.why.words import some, word
 
 if TYPE_CHECKING:
     from cryptography import x509
@@ -60,7 +59,7 @@ def untimely(certificate: x509.Certificate, now: float) -> str:
 
 
 def make(namespace: str, name: str) -> str:
-    return f"kubectl create secret tls {shlex.quote(name)} -n {shlex.quote(namespace)} --cert=tls.crt --key=tls.key"
+    return f"kubectl create secret tls {word(name)} -n {word(namespace)} --cert=tls.crt --key=tls.key"
 
 
 def renew(secret: Obj) -> str:

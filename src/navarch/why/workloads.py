@@ -2,15 +2,16 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterator, Sequence
 
 from navarch.api.objects import controller_uid, is_active, uid_of
 from navarch.client.interface import Resource
 from navarch.client.resources import PODS
+from navarch.machinery.patterns import compiled
 from navarch.machinery.types import Obj
 from navarch.why.engine import Finding, Unknown
 from navarch.why.subject import Subject, brief
+from navarch.why.words import word
 
 MOST_LISTED = 1000
 REFUSALS = (
@@ -72,10 +73,10 @@ def refused(owner: Subject, message: str, what: str = "its pods") -> Finding:
     edit = "change the manifest, then: kubectl replace --force -f FILE" if owner.obj["kind"] == "Job" else ""
     known = {"namespace": owner.namespace, "edit": edit or owner.kubectl("edit")}
     for pattern, meaning, remedy in REFUSALS:
-        if found := re.search(pattern, text):
+        if found := compiled(pattern).search(text):
             parts = [brief(part) for part in ("", *found.groups())]
             reason = f"{said}: {meaning.format(*parts, **known)}".removesuffix(": ")
-            return Finding("failed", reason, remedy.format(*parts, **known))
+            return Finding("failed", reason, remedy.format(*map(word, parts), **known))
     return Finding("failed", f"{said}: {brief(text)}", owner.kubectl("describe"))
 
 

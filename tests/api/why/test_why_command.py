@@ -189,6 +189,18 @@ def test_an_explanation_ends_with_its_reads(shop: Cluster, monkeypatch: pytest.M
     assert "more to look at than one answer has room for" in str(found)
 
 
+def test_a_message_of_any_length_is_read_at_once(shop: Cluster) -> None:
+    """A pattern that backtracks would take many minutes over this one, in which no other thread of the server runs."""
+    (job,) = shop.client.apply(workload("job", "wordy", {"spec": {"managedBy": "example.com/nobody"}}), "kube-public")
+    said = {"type": "Warning", "reason": "FailedCreate", "message": "a" * 1_000_000}
+    about = {"namespace": "kube-public", "uid": job["metadata"]["uid"]}
+    event = {"apiVersion": "v1", "kind": "Event", "metadata": {"name": "long"}, "involvedObject": about, **said}
+    shop.client.create(event, "kube-public")
+    cause = shop.client.raw("GET", Question("batch/v1", "Job", "kube-public", "wordy").path)["cause"]
+    shop.client.delete("jobs", "wordy", "kube-public")
+    assert cause.startswith("Job wordy cannot make its pods: aaa")
+
+
 def test_a_fork_explains_too(shop: Cluster) -> None:
     with shop.fork() as fork:
         assert fork.why("deploy/web").cause == CAUSE

@@ -94,6 +94,7 @@ def explain(asked: Attributes, fetch: Fetch, post: Post) -> Explanation:
     else:
         grants, rules = Grants(Facts(), asked), _own_rules(post, asked) if own and asked.namespace else []
         findings = engine.settle(lambda: _refused(grants, f"{who} may not {deed}", said, rules), grants.facts, fetch)
+    findings = [each.harmless() for each in findings]
     groups = ", ".join(asked.user.groups)
     more = [] if own or asked.user.name.startswith("system:") else ["name its other groups with --as-group"]
     return Explanation(f"{who}: {deed}", [*findings, Finding("ok", f"{who} is in {groups}", "", more, "groups")])

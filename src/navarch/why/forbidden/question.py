@@ -11,6 +11,7 @@ from navarch.apiserver.request import ANONYMOUS, User
 from navarch.machinery.trees import get
 from navarch.why.asking import resolve
 from navarch.why.engine import Fetch, Finding
+from navarch.why.words import word
 
 ME = User("")
 """Stands for the asker until the server has said who that is."""
@@ -104,7 +105,7 @@ def other_refusal(message: str, namespace: str) -> Finding | None:
     for pattern, reason, remedy in OTHER_REFUSALS:
         if found := re.search(pattern, text):
             reason = f"no right is missing: {reason.format(*found.groups())}"
-            return Finding("failed", reason, remedy.format(*found.groups(), ns=namespace))
+            return Finding("failed", reason, remedy.format(*map(word, found.groups()), ns=namespace))
     return None
 
 
