@@ -184,9 +184,16 @@ def _complete_nodes(config: ClusterConfig, progress: Progress) -> None:
                 lambda: "" if box.is_ready(config) else "the box to answer", config.layout, step, processes.BOX
             )
     wait_for_nodes(config.nodes, api, progress)
+    _give_role(config)
+    load_images(config.nodes, progress)
+
+
+def _give_role(config: ClusterConfig) -> None:
+    """Labels the control plane's node, as a part of the cluster: `navarch undo` is not to take that for the user's change."""
+    api = AdminApi.of(config)
+    api.headers |= {"Impersonate-User": "system:navarch-up", "Impersonate-Group": pki.ADMINISTRATORS}
     with contextlib.suppress(OSError):  # it only fills the column ROLES
         api.request("PATCH", f"/api/v1/nodes/{config.node_name}", {"metadata": {"labels": {CONTROL_PLANE_ROLE: ""}}})
-    load_images(config.nodes, progress)
 
 
 def _wait_for_alarms_to_end(config: ClusterConfig, progress: Progress) -> None:
