@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from navarch.api import objects
+from navarch.api.well_known import MIRROR
 from navarch.machinery.trees import get
 from navarch.machinery.types import Obj
 
@@ -10,6 +12,8 @@ IMAGES = "navarch.local/built-in/"
 """The beginning of the image that such a pod names; the part's name follows. There is no such image."""
 NODE_LABEL = "navarch.io/built-in"
 """The label of a Node whose process has the service proxy and DNS, and shows them as pods."""
+PART_LABEL = "navarch.io/part"
+"""The label by which a part's DaemonSet tells its pods from those of somebody else's servers."""
 
 
 def spec_of(part: str) -> Obj:
@@ -32,6 +36,12 @@ def part_named(pod: Obj | None) -> str:
         return ""
     image: str = containers[0].get("image") or ""
     return image.removeprefix(IMAGES) if image.startswith(IMAGES) else ""
+
+
+def is_orphan(pod: Obj) -> bool:
+    """Whether a part's pod waits for its DaemonSet to adopt it, as one does that Velero restores."""
+    is_free = not objects.controller_of(pod) and MIRROR not in objects.annotations_of(pod)
+    return is_free and objects.labels_of(pod).get(PART_LABEL) == part_named(pod)
 
 
 def no_container(part: str, node: str) -> str:

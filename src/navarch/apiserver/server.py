@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 from navarch import __version__
 from navarch.api.scheme import kinds
 from navarch.api.well_known import LAST_USED
-from navarch.apiserver.admission.built_in import BuiltInPodProtection
+from navarch.apiserver.admission.built_in import BuiltInPodImage, BuiltInPodProtection
 from navarch.apiserver.admission.certificates import CONFIG_MAPS, DenyListProtection
 from navarch.apiserver.admission.chain import Chain
 from navarch.apiserver.admission.cluster_settings import ClusterSettings
@@ -144,7 +144,7 @@ class ApiServer:
         )
         of_settings = [ClusterSettings(core.decide, SYSTEM.name)] if config.has_settings else []
         own = DenyListProtection(core.decide), BuiltInPodProtection(), *of_settings
-        core.admission.install([*own, *standard_plugins(admission)])
+        core.admission.install([*own, *standard_plugins(admission), BuiltInPodImage()])
         operations = Operations(core.caches, core.admission, core.field_manager)
 
         self.tokens = ServiceAccountTokens(world, core.lookup, config.issuer, config.token_key_pem)

@@ -231,7 +231,9 @@ class Node:
             announcer,
             self._dns,
             ControllerLoop(LocalProvisioner((config.name,), layout.volumes), client, informers, world, concurrency=2),
-            ControllerLoop(PartPodController(shown, config.name, node_ips, world), client, informers, world),
+            ControllerLoop(
+                PartPodController(shown, config.name, node_ips, config.spec, world), client, informers, world
+            ),
             *([Gateway(config, node_ips, world)] if config.link_cidrs else []),
         ]
         self._membership = ControllerLoop(

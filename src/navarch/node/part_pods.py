@@ -13,16 +13,25 @@ from navarch.machinery.clock import World
 from navarch.machinery.types import Key, Obj, key_of
 from navarch.node.machine_parts import MachineParts
 from navarch.node.part_status import NODE, Place, Seen, mirror_for, place_of, shown, status_of
+from navarch.node.spec import ClusterSpec
 
 PAUSE_SECONDS = 1.0
 """Between the deletion of a mirror and the restart, which may take the API server from whoever waits for the deletion."""
+
+
+@dataclass(slots=True)
+class Burst:
+    """The parts whose pods were deleted with no pause in between."""
+
+    places: set[Place]
+    last: float
 
 
 class Deletion(NamedTuple):
     """A deleted pod whose part has not restarted yet."""
 
     pod: Obj
-    at: float
+    burst: Burst
 
 
 @dataclass(frozen=True, slots=True)
@@ -35,13 +44,18 @@ class Observed:
     """None where the machine has no such part."""
     deleted: Obj | None
     since_deletion: float
+    is_swept: bool
+    """Whether it was deleted with the pods of all other parts, as by `kubectl delete --all`."""
 
 
 class PartPodController:
     name = "part-pods"
 
-    def __init__(self, parts: MachineParts, node: str, node_ips: Sequence[str], world: World) -> None:
-        self._parts, self._node, self._node_ips, self._world = parts, node, node_ips, world
+    def __init__(
+        self, parts: MachineParts, node: str, node_ips: Sequence[str], spec: ClusterSpec, world: World
+    ) -> None:
+        self._parts, self._node, self._node_ips, self._spec, self._world = parts, node, node_ips, spec, world
+        self._burst = Burst(set(), 0.0)
         self._deletions: dict[Key, Deletion] = {}
         self.watches: Sequence[Watch] = (
             Watch(PODS, self._pod_keys, field_selector=f"spec.nodeName={node}"),
@@ -66,19 +80,26 @@ class PartPodController:
         if key.namespace != built_in.NAMESPACE:
             return ()
         goes = new is None or _uid(new) != _uid(old) or objects.is_deleting(new)
-        if old and goes and place_of(old) and not objects.is_deleting(old):
-            self._deletions[key] = Deletion(old, self._world.monotonic())
+        if old and goes and (place := place_of(old)) and not objects.is_deleting(old):
+            now = self._world.monotonic()
+            if now - self._burst.last >= PAUSE_SECONDS:
+                self._burst = Burst(set(), now)
+            if place not in self._burst.places:  # so that a burst ends
+                self._burst.places.add(place)
+                self._burst.last = now
+            self._deletions[key] = Deletion(old, self._burst)
         return [key]
 
     def observe(self, key: Key, caches: Caches) -> Observed | None:
         node, pod = caches[NODES].get("", self._node), caches[PODS].get(*key)
-        deleted, at = self._deletions.get(key) or (None, 0.0)
+        deleted, burst = self._deletions.get(key) or (None, Burst(set(), 0.0))
         place = place_of(deleted or pod) or (None if pod else self._mirrored().get(key))
         if node is None or place is None:
             return None
         is_misnamed = place.process != NODE and key != place.mirror_key(self._node)
         seen = None if is_misnamed else self._parts.seen.get(place)
-        return Observed(key, node, pod, place, seen, deleted, self._world.monotonic() - at)
+        is_swept = burst.places > set(self._mirrored().values())
+        return Observed(key, node, pod, place, seen, deleted, self._world.monotonic() - burst.last, is_swept)
 
     def forget(self, key: Key) -> None:
         self._deletions.pop(key, None)
@@ -94,7 +115,7 @@ class PartPodController:
         if seen is None or ends:
             return Plan(reasons=["there is nothing to show"])
         if pod is None:
-            mirror = Create(PODS, mirror_for(observed.place, observed.node), exists_ok=True)
+            mirror = Create(PODS, mirror_for(observed.place, observed.node, self._spec), exists_ok=True)
             return Plan([mirror] if seen.lives else [], reasons=["the part has no pod"])
         status = status_of(pod, seen, self._node_ips, now)
         if status == pod.get("status"):
@@ -107,12 +128,16 @@ class PartPodController:
 
 
 def _restart(observed: Observed, deleted: Obj) -> Plan:
-    """Ends the run that the deleted pod showed. A mirror that has gone with its Node restarts nothing."""
+    """Ends the run that the deleted pod showed. A mirror that has gone with its Node restarts nothing.
+
+    Nor does one that has gone with all others: that command goes on to further objects, and needs the API server for them."""
     if observed.place.process != NODE:
         if (pause := PAUSE_SECONDS - observed.since_deletion) > 0:
             return Plan(requeue_after=pause, reasons=["whoever deleted the pod may still be waiting for that"])
         if (objects.controller_of(deleted) or {}).get("uid") != _uid(observed.node):
             return Plan([Run("forget", (observed.key,))], requeue_after=0, reasons=["the pod went with its Node"])
+        if observed.is_swept:
+            return Plan([Run("forget", (observed.key,))], requeue_after=0, reasons=["the pod went with all others"])
     restart = Run("restart", (observed.key, observed.place, shown(deleted).get("containerID", "")))
     return Plan([restart], requeue_after=0, reasons=["the pod was deleted"])
 

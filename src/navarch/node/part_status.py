@@ -8,13 +8,14 @@ from typing import NamedTuple
 from navarch import __version__
 from navarch.api import built_in, objects
 from navarch.api.well_known import MIRROR
-from navarch.host.part_logs import DNS, PROXY
+from navarch.host.part_logs import API_SERVER, CONTROLLERS, DNS, PROXY
 from navarch.host.parts import Run
 from navarch.host.supervisor import Process
 from navarch.kubelet.admission import STATIC_SOURCE
 from navarch.machinery.clock import rfc3339
 from navarch.machinery.trees import get
 from navarch.machinery.types import Key, Obj, key_of
+from navarch.node.spec import ClusterSpec
 
 NODE = "node"
 """The name of the node's own process."""
@@ -57,11 +58,11 @@ def place_of(pod: Obj | None) -> Place | None:
     if mirror is not None:
         return Place(mirror.removeprefix(OF_PROCESS), part) if mirror.startswith(OF_PROCESS) else None
     owner = objects.controller_of(pod) or {}
-    is_own = part in (PROXY, DNS) and (owner.get("kind"), owner.get("name")) == ("DaemonSet", part)
-    return Place(NODE, part) if is_own else None
+    is_own = built_in.is_orphan(pod) or (owner.get("kind"), owner.get("name")) == ("DaemonSet", part)
+    return Place(NODE, part) if is_own and part in (PROXY, DNS) else None
 
 
-def mirror_for(place: Place, node: Obj) -> Obj:
+def mirror_for(place: Place, node: Obj, cluster: ClusterSpec) -> Obj:
     """Returns the pod of a control plane's part, with kubeadm's labels."""
     name, uid = node["metadata"]["name"], node["metadata"]["uid"]
     metadata = place.mirror_key(name)._asdict() | {
@@ -69,7 +70,17 @@ def mirror_for(place: Place, node: Obj) -> Obj:
         "annotations": {MIRROR: OF_PROCESS + place.process, STATIC_SOURCE: "navarch"},
         "ownerReferences": [{"apiVersion": "v1", "kind": "Node", "name": name, "uid": uid, "controller": True}],
     }
-    return {"metadata": metadata, "spec": built_in.spec_of(place.part) | {"nodeName": name}}
+    spec = built_in.spec_of(place.part) | {"nodeName": name}
+    if arguments := _ranges(place.part, cluster):
+        spec["containers"][0]["args"] = arguments
+    return {"metadata": metadata, "spec": spec}
+
+
+def _ranges(part: str, cluster: ClusterSpec) -> list[str]:
+    """Returns the cluster's ranges as the arguments in which people and installers look for them."""
+    services = f"--service-cluster-ip-range={','.join(cluster.service_cidrs)}"
+    pods = f"--cluster-cidr={','.join(cluster.pod_cidrs)}"
+    return {API_SERVER: [services], CONTROLLERS: [pods, services]}.get(part, [])
 
 
 def shown(pod: Obj) -> Obj:

@@ -10,15 +10,17 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from tests.support.requests import exchange
 
 from navarch.api import built_in
 from navarch.apiserver.admission.built_in import DAEMON_SET_CONTROLLER
+from navarch.apiserver.config import ApiServerConfig
 from navarch.apiserver.request import User
 from navarch.apiserver.server import ApiServer
 from navarch.client.informer import InformerFactory
-from navarch.client.interface import Client
+from navarch.client.interface import Client, Resource
 from navarch.client.resources import DAEMON_SETS, NODES, PODS, SERVICE_ACCOUNTS, SERVICES
-from navarch.cluster.addons.daemon_sets import AddonDaemonSetController
+from navarch.cluster.addons.daemon_sets import AddonDaemonSetController, daemon_set
 from navarch.cluster.addons.objects import ADDON_MANAGER, publish
 from navarch.controlloop.loop import ControllerLoop
 from navarch.host import config_file
@@ -30,7 +32,8 @@ from navarch.machinery.types import GroupResource, Key, Obj
 from navarch.node import part_pods
 from navarch.node.layout import MachineLayout
 from navarch.node.machine_parts import MachineParts
-from navarch.node.part_status import shown
+from navarch.node.part_status import NODE as OF_NODE
+from navarch.node.part_status import Place, mirror_for, place_of, shown
 from navarch.node.spec import ClusterSpec
 from navarch.testing.inprocess import api_server, until
 
@@ -41,7 +44,8 @@ on_linux = pytest.mark.skipif(sys.platform != "linux", reason="nodes need Linux"
 
 @pytest.fixture
 async def server() -> AsyncIterator[ApiServer]:
-    async with api_server() as made:
+    admin = User("admin", groups=("system:masters",))
+    async with api_server(config=ApiServerConfig(fixed_tokens={"t": admin})) as made:
         await publish(made.system, ClusterSpec())
         await made.system.create(NODES, {"metadata": {"name": "a"}})
         yield made
@@ -72,7 +76,7 @@ async def node(server: ApiServer, folder: Path) -> AsyncGenerator[Any]:
     informers = InformerFactory(client, server.world)
     parts = MachineParts(layout, informers.informer(PODS, field_selector="spec.nodeName=a"), planes=True)
     await parts.start()
-    controller = part_pods.PartPodController(parts, "a", ["192.0.2.1"], server.world)
+    controller = part_pods.PartPodController(parts, "a", ["192.0.2.1"], ClusterSpec(), server.world)
     async with running(server, controller, client, informers) as loop:
         yield loop
     await parts.stop()
@@ -95,6 +99,7 @@ async def test_a_mirror_follows_its_part(server: ApiServer, plane: subprocess.Po
         record(tmp_path, plane.pid, Run(4, 0.0))
         first = await until("it is shown", lambda: shown(mirror(server)))
         assert (first["ready"], first["restartCount"]) == (False, 0)
+        assert mirror(server)["spec"]["containers"][0]["args"] == ["--service-cluster-ip-range=10.96.0.0/16"]
         record(tmp_path, plane.pid, Run(7, 86400.0, ready=True))
         await until("it is ready", lambda: shown(mirror(server))["ready"])
         assert shown(mirror(server))["restartCount"] == 3
@@ -131,6 +136,68 @@ async def test_a_deleted_mirror_ends_its_process_unless_it_went_with_its_node(
 
         await server.system.delete(PODS, MIRROR, SYSTEM)
         await until("the process has ended", lambda: plane.poll() is not None)
+
+
+@on_linux
+async def test_a_mirror_that_is_deleted_with_all_other_pods_restarts_nothing(
+    server: ApiServer, plane: subprocess.Popen[bytes], tmp_path: Path
+) -> None:
+    record(tmp_path, plane.pid, Run(1, 0.0, ready=True))
+    await restore(server)
+    async with node(server, tmp_path):
+        first = await until("it is shown", lambda: shown(mirror(server)) and mirror(server)["metadata"]["uid"])
+        await exchange(server, "DELETE", f"/api/v1/namespaces/{SYSTEM}/pods", token="t")
+        await until("it is back", lambda: shown(mirror(server)) and mirror(server)["metadata"]["uid"] != first)
+        assert plane.poll() is None
+
+
+async def restore(server: ApiServer) -> Obj:
+    """Creates the proxy's pod as Velero does: without its owner."""
+    await server.system.create(SERVICE_ACCOUNTS, {"metadata": {"name": "default"}}, SYSTEM)
+    template = daemon_set("kube-proxy")["spec"]["template"]
+    pod = {"metadata": template["metadata"] | {"name": "kube-proxy-x"}, "spec": template["spec"] | {"nodeName": "a"}}
+    return await server.system.create(PODS, pod, SYSTEM)
+
+
+async def test_a_restored_pod_stands_for_its_part(server: ApiServer) -> None:
+    assert place_of(await restore(server)) == Place(OF_NODE, "kube-proxy")
+
+
+async def test_a_policy_that_changes_images_and_adds_containers_leaves_a_part_its_pod(server: ApiServer) -> None:
+    changes = """[
+        JSONPatch{op: "replace", path: "/spec/containers/0/image", value: "other"},
+        JSONPatch{op: "add", path: "/spec/containers/-", value: {"name": "side", "image": "other"}},
+        JSONPatch{op: "add", path: "/spec/initContainers", value: [{"name": "first", "image": "other"}]},
+        JSONPatch{op: "add", path: "/metadata/labels/seen", value: "yes"}]"""
+    rule = {"apiGroups": [""], "apiVersions": ["v1"], "operations": ["CREATE"], "resources": ["pods"]}
+    policy = {
+        "matchConstraints": {"resourceRules": [rule]},
+        "reinvocationPolicy": "IfNeeded",
+        "mutations": [{"patchType": "JSONPatch", "jsonPatch": {"expression": changes}}],
+    }
+    for plural, spec in ("mutatingadmissionpolicies", policy), ("mutatingadmissionpolicybindings", {"policyName": "p"}):
+        resource = Resource("admissionregistration.k8s.io", "v1", plural)
+        await server.system.create(resource, {"metadata": {"name": "p"}, "spec": spec})
+    place = Place("control-plane", "kube-scheduler")
+    wanted = mirror_for(place, await server.system.get(NODES, "a"), ClusterSpec())
+    made = await server.client(NODE).create(PODS, wanted, SYSTEM)
+    assert (made["metadata"]["labels"]["seen"], place_of(made)) == ("yes", place)
+
+
+async def test_what_books_have_people_type_gets_a_warning_that_says_how_it_is_here(server: ApiServer) -> None:
+    async def warned(method: str, path: str, body: Obj | None = None) -> tuple[int, str]:
+        answer = await exchange(server, method, f"/apis/apps/v1/namespaces/{SYSTEM}/{path}", body, token="t")
+        return answer.status, " ".join(text for name, text in answer.headers if name == "Warning")
+
+    assert await warned("GET", "deployments/coredns") == (404, "")
+    wanted = daemon_set("coredns")
+    await server.system.create(DAEMON_SETS, wanted, SYSTEM)
+    status, warning = await warned("GET", "deployments/coredns")
+    assert status == 404 and "use daemonset/coredns" in warning
+    assert await warned("PUT", "daemonsets/coredns", wanted) == (200, "")
+    for change, said in ({"args": ["-quiet"]}, "only configmap/coredns"), ({"image": "mine"}, "ordinary ones"):
+        wanted["spec"]["template"]["spec"]["containers"][0] |= change
+        assert said in (await warned("PUT", "daemonsets/coredns", wanted))[1]
 
 
 async def test_only_the_parts_own_daemon_set_makes_a_pod_that_passes_for_it(server: ApiServer) -> None:

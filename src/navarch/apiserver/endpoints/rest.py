@@ -16,7 +16,7 @@ from navarch.apiserver.auth.interface import Attributes
 from navarch.apiserver.call import Call, DeleteOptions
 from navarch.apiserver.conversion import converting
 from navarch.apiserver.core import Core
-from navarch.apiserver.endpoints import options, watch_websocket
+from navarch.apiserver.endpoints import book_names, options, watch_websocket
 from navarch.apiserver.endpoints.discovery import not_found
 from navarch.apiserver.endpoints.methods import check_method
 from navarch.apiserver.endpoints.output import View, partial
@@ -140,7 +140,12 @@ class Rest:
         wanted = parse_revision(request.param("resourceVersion")) if request.raw_query else 0
         if wanted > self._core.caches.revision:
             raise errors.too_large_resource_version(self._core.caches.revision, wanted)
-        return self._answer(request, view, registry.get(target.namespace, target.name))
+        try:
+            entry = registry.get(target.namespace, target.name)
+        except StatusError:
+            request.warnings.extend(book_names.hints(self._core, target))
+            raise
+        return self._answer(request, view, entry)
 
     def _list(self, request: Request, target: RequestInfo, registry: Registry, version: Version) -> Answer:
         view = self._view(request, registry.kind, version, many=True)

@@ -24,7 +24,7 @@ DNS_SERVICE = Key(built_in.NAMESPACE, DNS_NAME)
 
 def daemon_set(part: str) -> Obj:
     """Its second label keeps it from adopting the pods of somebody else's servers."""
-    labels = {"k8s-app": APPS[part], "navarch.io/part": part}
+    labels = {"k8s-app": APPS[part], built_in.PART_LABEL: part}
     spec = built_in.spec_of(part) | {"nodeSelector": {built_in.NODE_LABEL: "true"}}
     return {
         "metadata": {"name": part, "namespace": built_in.NAMESPACE, "labels": labels},
