@@ -127,6 +127,13 @@ def test_a_token_with_rights_in_one_namespace_gets_a_map_from_the_api_server_its
         assert not page.evaluate("sessionStorage.token")
 
 
+def test_a_link_puts_no_keys_into_a_command_that_is_copied(cluster: Cluster, browser: Browser) -> None:
+    with gateway_of(cluster) as gateway, viewing(browser, gateway.url, "/list/pods") as page:
+        expect(page.locator(".heading .command")).to_be_visible()
+        page.evaluate("location.hash = '#/list/pods?node=%03reboot%0D'")
+        expect(page.locator(".heading .command")).to_contain_text("spec.nodeName=?reboot?")
+
+
 def test_a_lost_connection_is_told_and_what_was_missed_is_caught_up(cluster: Cluster, browser: Browser) -> None:
     with gateway_of(cluster) as gateway, viewing(browser, gateway.url_for_once(), "/list/namespaces") as page:
         expect(page.get_by_role("link", name="kube-public")).to_be_visible()

@@ -60,7 +60,8 @@ async def _serve(kubeconfig: Obj, port: int | None, opens: bool, stop_event: asy
         f"The dashboard of {kubeconfig['current-context']}, with your rights, until Ctrl-C:\n\n  {gateway.url}\n"
     )
     if opens and (sys.platform == "darwin" or os.environ.get("DISPLAY") or os.environ.get("WAYLAND_DISPLAY")):
-        threading.Thread(target=webbrowser.open, args=(gateway.url_for_once(),), daemon=True).start()
+        holders = (os.getuid(), int(os.environ.get("SUDO_UID") or 0)) if sys.platform == "linux" else ()
+        threading.Thread(target=webbrowser.open, args=(gateway.url_for_once(holders),), daemon=True).start()
     else:
         click.echo(f"On another machine, first run there: ssh -L {gateway.port}:127.0.0.1:{gateway.port} THIS-MACHINE")
     await stop_event.wait()

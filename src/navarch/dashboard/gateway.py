@@ -6,11 +6,12 @@ token, name loopback as its host, and come from no page but the dashboard.
 
 from __future__ import annotations
 
+import asyncio
 import base64
 import hmac
 import re
 import secrets
-from collections.abc import Awaitable
+from collections.abc import Awaitable, Collection
 from contextlib import AsyncExitStack
 
 import orjson
@@ -18,6 +19,7 @@ import orjson
 from navarch.client.exec_plugin import ExecPlugin
 from navarch.client.http import HttpClient
 from navarch.dashboard import PATH, with_dashboard
+from navarch.host import ports
 from navarch.http import websocket
 from navarch.http.client import Pool, relay
 from navarch.http.messages import Handler, Request, Response, Tunnel
@@ -55,6 +57,7 @@ class Gateway:
         """Is unwound when the gateway stops."""
         self.secret = secrets.token_urlsafe(24)
         self._ticket = ""
+        self._holders: Collection[int] = ()
         program = kubeconfig["users"][0]["user"].get("exec")
         self._plugin = ExecPlugin(program, RealWorld()) if program else None
         self._server: Server | None = None
@@ -79,9 +82,11 @@ class Gateway:
         """The address with the secret, which a browser keeps to itself since it is in the fragment."""
         return f"http://127.0.0.1:{self.port}{PATH}/#token={self.secret}"
 
-    def url_for_once(self) -> str:
-        """Returns an address that works one time. It is for a browser's command line, which other users can read."""
-        self._ticket = secrets.token_urlsafe(24)
+    def url_for_once(self, holders: Collection[int] = ()) -> str:
+        """Returns an address that works one time; with `holders`, only for these users of a Linux machine.
+
+        It is for a browser's command line, which other users can read, and use sooner than a browser starts."""
+        self._ticket, self._holders = secrets.token_urlsafe(24), holders
         return f"http://127.0.0.1:{self.port}{PATH}/#ticket={self._ticket}"
 
     def handle(self, request: Request) -> Response | Awaitable[Response]:
@@ -96,8 +101,7 @@ class Gateway:
 
     async def _guarded(self, request: Request) -> Response:
         try:
-            if request.path == f"{LOCAL}ticket" and self._ticket and _shows(request, self._ticket):
-                self._ticket = ""
+            if request.path == f"{LOCAL}ticket" and await self._takes_ticket(request):
                 return Response(200, orjson.dumps({"token": self.secret}), headers=DATA_ONLY)
             if not _shows(request, self.secret):
                 raise StatusError(401, "Unauthorized", "open the address that `navarch dashboard` has printed")
@@ -112,6 +116,19 @@ class Gateway:
             return _failure(error)
         except ConnectionError as error:
             return _failure(StatusError(502, "", f"the API server does not answer ({error}); try: navarch status"))
+
+    async def _takes_ticket(self, request: Request) -> bool:
+        """Whether the request has the ticket and may use it, which is then spent."""
+        ticket, (address, port) = self._ticket, request.connection.peer_address
+        if not (ticket and _shows(request, ticket)):
+            return False
+        if self._holders and (
+            address != "127.0.0.1" or await asyncio.to_thread(ports.user_behind, port, self.port) not in self._holders
+        ):
+            return False
+        if unspent := self._ticket == ticket:
+            self._ticket = ""
+        return unspent
 
     async def _renew(self) -> None:
         try:

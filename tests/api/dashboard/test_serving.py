@@ -140,6 +140,13 @@ def test_a_ticket_is_good_for_the_secret_once_and_for_nothing_else(gateway: Gate
     assert ask(gateway, "/navarch/local/ticket", "POST", **shown)[0] == 401
 
 
+@pytest.mark.skipif(sys.platform != "linux", reason="only Linux says whose a connection is")
+@pytest.mark.parametrize(("offset", "status"), [(0, 200), (1, 401)])
+def test_who_reads_a_ticket_on_anothers_command_line_cannot_use_it(gateway: Gateway, offset: int, status: int) -> None:
+    ticket = gateway.url_for_once([os.getuid() + offset]).partition("#ticket=")[2]
+    assert ask(gateway, "/navarch/local/ticket", "POST", Authorization=f"Bearer {ticket}")[0] == status
+
+
 def test_a_program_of_the_kubeconfig_is_asked_for_a_token_until_it_gives_a_good_one(
     cluster: Cluster, tmp_path: Path
 ) -> None:

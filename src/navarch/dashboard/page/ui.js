@@ -96,8 +96,9 @@ export const Mark = ({ health }) =>
 /** Shows an error, such as the API server's refusal. */
 export const Failure = ({ error }) => html`<p class="notice failing" role="alert">${error.message}</p>`;
 
-/** Shows a command, with a button that copies it. */
-export function Command({ text }) {
+/** Shows a command, with a button that copies it. Control characters, which a link may bring, would press keys in a terminal. */
+export function Command({ text: given }) {
+  const text = given.replace(/\p{C}/gu, "?");
   const [copied, setCopied] = useState("");
   const copy = () =>
     navigator.clipboard.writeText(text).then(
