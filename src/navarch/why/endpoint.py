@@ -8,6 +8,7 @@ from __future__ import annotations
 import asyncio
 import time
 from typing import Any
+from weakref import WeakValueDictionary
 
 import orjson
 
@@ -19,7 +20,7 @@ from navarch.machinery import errors
 from navarch.why.engine import Unknown, decoded
 from navarch.why.explanation import PATH, NotFound, Question
 
-AT_ONCE = 4
+AT_ONCE, OF_ONE_USER = 4, 2
 MOST_FETCHES = 100
 MOST_BYTES = 32 << 20
 SECONDS = 4.0
@@ -30,6 +31,7 @@ FETCH_SECONDS = 1.5
 def serve(server: ApiServer) -> None:
     """Answers at PATH from now on."""
     room = asyncio.Semaphore(AT_ONCE)
+    shares: WeakValueDictionary[str, asyncio.Semaphore] = WeakValueDictionary()
 
     async def handle(request: Request) -> Response:
         if request.method != "GET":
@@ -39,10 +41,17 @@ def serve(server: ApiServer) -> None:
         question = Question(*map(request.param, ("apiVersion", "kind", "namespace", "name")))
         if not (question.api_version and question.kind and question.name):
             raise errors.bad_request("apiVersion, kind and name are needed")
-        await room.acquire()
+        share = shares.setdefault(request.user.name, asyncio.Semaphore(OF_ONE_USER))
+        await share.acquire()
+        try:
+            await room.acquire()
+        except asyncio.CancelledError:
+            share.release()
+            raise
         reader = _Reader(InProcessTransport(server.handle_as, request.user))
         work = asyncio.ensure_future(asyncio.to_thread(_answer, question, reader, server.world.now()))
         work.add_done_callback(lambda _: room.release())  # not before the thread ends, though the asker may leave
+        work.add_done_callback(lambda _: share.release())
         return await asyncio.shield(work)
 
     server.routes.below[PATH] = handle

@@ -13,6 +13,7 @@ from pathlib import Path
 import pytest
 from tests.support.objects import deployment, pod
 
+from navarch.apiserver.trace.tracer import MAX_TEXT, MAX_TRACES
 from navarch.client.trace import PATH, Step, follow
 from navarch.cluster.adminapi import AdminApi
 from navarch.cluster.certificates import Authority
@@ -38,6 +39,15 @@ def api_of(cluster: Cluster, user: str, *groups: str) -> AdminApi:
 def traced(api: AdminApi, act: Callable[[], object], seconds: float = 30) -> list[Step]:
     with api.open(PATH) as lines:
         return list(follow(lines, act, seconds))
+
+
+def opens(api: AdminApi) -> bool:
+    try:
+        with api.open(PATH):
+            return True
+    except urllib.error.HTTPError as error:
+        assert error.code == 429
+        return False
 
 
 def test_kubectl_apply_is_followed_to_the_endpoints(shared: Cluster, tmp_path: Path) -> None:
@@ -97,17 +107,22 @@ def test_a_user_sees_only_what_they_may_read(shared: Cluster) -> None:
 
 def test_a_user_has_few_traces_and_gets_them_back(shared: Cluster) -> None:
     bob = api_of(shared, "bob")
-
-    def opens() -> bool:
-        try:
-            with bob.open(PATH):
-                return True
-        except urllib.error.HTTPError as error:
-            assert error.code == 429
-            return False
-
     with ExitStack() as stack:
         for _ in range(4):
             stack.enter_context(bob.open(PATH)).readline()
-        assert not opens()
-    shared.client.wait(opens)
+        assert not opens(bob)
+    shared.client.wait(lambda: opens(bob))
+
+
+def test_strangers_neither_fill_a_trace_with_names_nor_keep_the_administrator_from_one() -> None:
+    with Cluster() as cluster, ExitStack() as stack:
+        root = api_of(cluster, "root", "system:masters")
+
+        def act() -> None:
+            with pytest.raises(urllib.error.HTTPError):
+                root.request("POST", "/api/v1/namespaces/default/configmaps", {"metadata": {"name": "a" * 100_000}})
+
+        for number in range(MAX_TRACES):
+            stack.enter_context(api_of(cluster, f"stranger-{number}").open(PATH)).readline()
+        assert not opens(api_of(cluster, "another"))
+        assert max(len(step.about) for step in traced(root, act, seconds=0.5)) == MAX_TEXT

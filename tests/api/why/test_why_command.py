@@ -5,8 +5,10 @@ from __future__ import annotations
 import json
 import subprocess
 import sys
+import threading
 from collections.abc import Iterator
-from contextlib import closing
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing, suppress
 from pathlib import Path
 from typing import Any
 
@@ -187,6 +189,32 @@ def test_an_explanation_ends_with_its_reads(shop: Cluster, monkeypatch: pytest.M
     found = shop.why("deploy/web")
     assert found.cause == CAUSE
     assert "more to look at than one answer has room for" in str(found)
+
+
+def test_one_users_slow_questions_leave_room_for_others(shop: Cluster, monkeypatch: pytest.MonkeyPatch) -> None:
+    under_way, go_on, answer = list[Question](), threading.Event(), endpoint._answer  # pyright: ignore[reportPrivateUsage]
+
+    def held(question: Question, *more: Any) -> Any:
+        if question.name == "slow":
+            under_way.append(question)
+            go_on.wait(60)
+        return answer(question, *more)
+
+    def ask_slowly() -> None:
+        with remote(stranger) as api, suppress(Unknown):
+            api.fetch(Question("v1", "Pod", "default", "slow").path)
+
+    monkeypatch.setattr(endpoint, "_answer", held)
+    stranger = shop.kubeconfig_for("stranger")
+    with ThreadPoolExecutor(2 * endpoint.AT_ONCE) as pool:
+        for _ in range(2 * endpoint.AT_ONCE):
+            pool.submit(ask_slowly)
+        try:
+            shop.client.wait(lambda: len(under_way) >= endpoint.OF_ONE_USER)
+            assert shop.client.raw("GET", WEB)["cause"] == CAUSE
+            assert len(under_way) == endpoint.OF_ONE_USER
+        finally:
+            go_on.set()
 
 
 def test_a_message_of_any_length_is_read_at_once(shop: Cluster) -> None:

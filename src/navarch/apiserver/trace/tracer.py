@@ -23,6 +23,8 @@ from navarch.store.interface import Event, WatchHandle
 
 log = logging.getLogger(__name__)
 MAX_TRACES, MAX_OF_USER = 16, 4
+MASTERS = "system:masters"
+"""They get a trace also while others have taken all: it takes no right to open one."""
 MAX_STEPS, MAX_TEXT = 5000, 1000
 MAX_NAMED = 10
 """So many unfinished objects are named in a pulse."""
@@ -48,7 +50,8 @@ class Trace:
         self._began = now if self._began is None else self._began
         self._steps, self._quiet = self._steps + 1, 0
         if self._steps <= MAX_STEPS:
-            step = said._replace(text=said.text[:MAX_TEXT])._asdict()
+            # The names of a request that is refused may be as long as its body.
+            step = {key: part[:MAX_TEXT] if isinstance(part, str) else part for key, part in said._asdict().items()}
             self._write({"step": {"ms": round((now - self._began) * 1000, 1), **step}})
 
     def pulse(self) -> bool:
@@ -81,7 +84,8 @@ class Tracer:
         if request.constraint:
             raise errors.StatusError(403, "Forbidden", "constrained impersonation does not reach traces")
         own = sum(trace.user.name == request.user.name for trace in self._open)
-        if len(self._open) >= MAX_TRACES or own >= MAX_OF_USER:
+        full = len(self._open) >= MAX_TRACES and MASTERS not in request.user.groups
+        if full or own >= MAX_OF_USER:
             raise errors.StatusError(429, "TooManyRequests", "too many traces are open; end one, and try again")
         return Response(200, content_type="application/jsonl", stream=lambda writer: self._begin(request.user, writer))
 
@@ -193,4 +197,4 @@ def _authenticated(request: Request) -> str:
 
 
 def _unasked(user: User) -> str:
-    return "The group system:masters may do everything." if "system:masters" in user.groups else ""
+    return "The group system:masters may do everything." if MASTERS in user.groups else ""
