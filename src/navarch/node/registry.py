@@ -12,6 +12,7 @@ from contextlib import suppress
 from dataclasses import dataclass
 
 from navarch.api.objects import node_addresses
+from navarch.api.settings import registry
 from navarch.client.informer import InformerFactory
 from navarch.client.resources import CONFIG_MAPS, NODES
 from navarch.host import config_file, ports
@@ -25,13 +26,13 @@ from navarch.kubelet.auth import Visitor
 from navarch.machinery.clock import World
 from navarch.machinery.go_text import host_port
 from navarch.machinery.trees import get
-from navarch.machinery.types import Key, Obj
+from navarch.machinery.types import Obj
 from navarch.node.config import NodeConfig
 from navarch.node.identity import GROUP, IdentityFiles
 
 log = logging.getLogger(__name__)
 
-REGISTRY, REGISTRY_FIELD = Key("kube-system", "navarch-registry"), "RegistrySpec"
+REGISTRY, REGISTRY_FIELD = registry.KEY, "RegistrySpec"
 LOOPBACK = "127.0.0.1"
 LIMITS = Limits(body_bytes=32 << 30, connections=200)
 RETRY_SECONDS = 5.0

@@ -112,3 +112,7 @@ async def test_what_cannot_be_followed_is_refused_and_so_is_who_is_no_administra
             await edit(server, "certSANs: []", "certSANs: [api.test]", user=User("ann"))
         with pytest.raises(StatusError, match="only the cluster's administrators"):
             await server.client(User("ann")).delete(CONFIG_MAPS, "kube-proxy", SYSTEM)
+        lets_push = {"metadata": {"name": "navarch-registry"}, "data": {"RegistrySpec": "{}"}}
+        with pytest.raises(StatusError, match="only the cluster's administrators"):
+            await server.client(User("ann")).create(CONFIG_MAPS, lets_push, SYSTEM)
+        await server.client(ADMIN).create(CONFIG_MAPS, lets_push, SYSTEM)

@@ -1,4 +1,6 @@
-"""Judges edits of the ConfigMaps kube-proxy and kubeadm-config, in a cluster that follows them. The plugin is our own."""
+"""Judges edits of the ConfigMaps kube-proxy, kubeadm-config and navarch-registry, in a cluster that follows them.
+
+The plugin is our own."""
 
 from __future__ import annotations
 
@@ -6,7 +8,7 @@ from collections.abc import Callable
 from contextlib import suppress
 
 from navarch.api import releases
-from navarch.api.settings import kube_proxy, kubeadm
+from navarch.api.settings import kube_proxy, kubeadm, registry
 from navarch.apiserver.admission.certificates import CONFIG_MAPS
 from navarch.apiserver.admission.chain import BasePlugin, refuse
 from navarch.apiserver.admission.interface import AdmissionRequest
@@ -37,11 +39,11 @@ class ClusterSettings(BasePlugin):
         old, new = request.old, request.object
         obj = old or new
         name = key_of(obj).name if obj else request.name
-        if name not in (kubeadm.KEY.name, kube_proxy.KEY.name) or _content(old) == _content(new):
+        if name not in (kubeadm.KEY.name, kube_proxy.KEY.name, registry.KEY.name) or _content(old) == _content(new):
             return
         if not self._authorize(Attributes(request.user, "*", True, "", "*", "*", "*")).allowed:
             raise refuse(request, "only the cluster's administrators may change its settings")
-        if new is None or request.user.name == self._own_user:
+        if new is None or request.user.name == self._own_user or name == registry.KEY.name:
             return
         field, judge = (kubeadm.FIELD, _kubeadm) if name == kubeadm.KEY.name else (kube_proxy.FIELD, _kube_proxy)
         try:
