@@ -36,6 +36,7 @@ case $(dpkg-query -W -f '${Version}' containerd) in
 esac
 navarch get nodes,pods -A -o wide
 navarch get --raw /navarch/dashboard/packages/preact.js >/dev/null                  # it is there, though npm is not
+navarch delete pod box
 .venv/bin/python tests/suites/first_minutes.py README.md "$name"
 {
   printf -- '- %s: script/up twice, a Service by address and by name, the first minutes of the README: passed. ' "$release"
