@@ -32,7 +32,7 @@ class HttpConnection(asyncio.Protocol):
     def __init__(self, server: Server) -> None:
         self.server = server
         self.peer_certificate: bytes | None = None
-        self.peer_address = ("", 0)
+        self.peer_address: tuple[str, int] = ("", 0)
         self.cache: dict[str, Any] = {}
         self.deadline = FOREVER
         self._transport: Any = None

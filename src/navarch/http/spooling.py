@@ -4,15 +4,18 @@ from __future__ import annotations
 
 import mmap
 import tempfile
+from collections.abc import Callable, Mapping
 from pathlib import Path
 from typing import IO, cast
 
 from navarch.http.connection import HttpConnection
-from navarch.http.messages import Handler, Request
+from navarch.http.messages import Connection, Handler, Request
 from navarch.http.server import Limits, Server, plain_error
 
 IN_MEMORY = 4 << 20
 """A body of up to so many bytes is handed on as bytes, and a larger one as a memoryview."""
+Objection = Callable[[Connection, Mapping[str, str]], str]
+"""Says why a request with these headers may not use the disk; empty where it may. A handler sees it only when all is there."""
 
 
 class SpoolingConnection(HttpConnection):
@@ -22,9 +25,13 @@ class SpoolingConnection(HttpConnection):
         if self._body_bytes <= IN_MEMORY:
             super()._keep(piece)
             return
+        server = cast("SpoolingServer", self.server)
+        if self._file is None and (why := server.objection(self, self._head.headers)):
+            self._refuse(403, why)
+            return
         try:
             if self._file is None:
-                self._file = tempfile.TemporaryFile(dir=cast("SpoolingServer", self.server).folder)  # noqa: SIM115
+                self._file = tempfile.TemporaryFile(dir=server.folder)  # noqa: SIM115
                 self._file.writelines(self._body)
             self._file.write(piece)
             self._file.flush()
@@ -50,6 +57,6 @@ class SpoolingConnection(HttpConnection):
 class SpoolingServer(Server):
     connection_type = SpoolingConnection
 
-    def __init__(self, handler: Handler, limits: Limits, folder: Path) -> None:
+    def __init__(self, handler: Handler, limits: Limits, folder: Path, objection: Objection) -> None:
         super().__init__(handler, limits, Request, plain_error, None)
-        self.folder = folder
+        self.folder, self.objection = folder, objection

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
+from collections.abc import Mapping
 from contextlib import suppress
 from dataclasses import dataclass
 
@@ -17,7 +18,7 @@ from navarch.client.informer import InformerFactory
 from navarch.client.resources import CONFIG_MAPS, NODES
 from navarch.host import config_file, ports
 from navarch.host.files import write_if_changed
-from navarch.http.messages import Request, Response
+from navarch.http.messages import Connection, Request, Response
 from navarch.http.server import Limits
 from navarch.http.spooling import SpoolingServer
 from navarch.images.registry.folder import FolderRegistry
@@ -104,15 +105,21 @@ class OwnRegistry:
         return await self._images.answer(request)
 
     async def _serve_machine(self, request: Request) -> Response:
-        spec, cache, (address, port) = self._spec, request.connection.cache, request.connection.peer_address
-        named = request.headers.get("host", "").partition(":")[0] in ("localhost", LOOPBACK)
-        if spec is None or address != LOOPBACK or not named or "origin" in request.headers:  # as a web page's request
-            return refusal(403, "DENIED", "This registry is for programs of this machine that call it localhost")
-        if cache.get("user") is None:
-            cache["user"] = await asyncio.to_thread(ports.user_behind, port, spec.port)
-        if cache["user"] not in (0, *spec.users):
-            return refusal(403, "DENIED", "This user may not use the registry; run: sudo navarch image registry")
+        if why := await asyncio.to_thread(self._objection, request.connection, request.headers):
+            return refusal(403, "DENIED", why)
         return await self._images.answer(request)
+
+    def _objection(self, connection: Connection, headers: Mapping[str, str]) -> str:
+        """Says why a program of the machine is refused; empty where it is not. It reads the kernel's table of connections."""
+        spec, cache, (address, port) = self._spec, connection.cache, connection.peer_address
+        named = headers.get("host", "").partition(":")[0] in ("localhost", LOOPBACK)
+        if spec is None or address != LOOPBACK or not named or "origin" in headers:  # as a web page's request
+            return "This registry is for programs of this machine that call it localhost"
+        if cache.get("user") is None:
+            cache["user"] = ports.user_behind(port, spec.port)
+        if cache["user"] not in (0, *spec.users):
+            return "This user may not use the registry; run: sudo navarch image registry"
+        return ""
 
     def _node_changed(self, old: Obj | None, new: Obj | None) -> None:
         if self._spec and get(new or {}, "metadata", "name") == self._spec.node:
@@ -147,7 +154,7 @@ class OwnRegistry:
             server, self._server = self._server, None
             await server.close()
         if port and not self._server:
-            server = SpoolingServer(self._serve_machine, LIMITS, self._layout.state)
+            server = SpoolingServer(self._serve_machine, LIMITS, self._layout.state, self._objection)
             await server.listen(LOOPBACK, port)
             self._server = server
 

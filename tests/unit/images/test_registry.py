@@ -17,7 +17,8 @@ from navarch.images.registry.repository import UNUSED_SECONDS
 
 async def test_a_layer_larger_than_the_servers_memory_is_kept_until_its_image_is_deleted(tmp_path: Path) -> None:
     images, layer = FolderRegistry(tmp_path / "images"), bytes(range(256)) * (IN_MEMORY // 64)
-    server = SpoolingServer(images.answer, Limits(body_bytes=1 << 30, held_bytes=2 * IN_MEMORY), tmp_path)
+    limits = Limits(body_bytes=1 << 30, held_bytes=2 * IN_MEMORY)
+    server = SpoolingServer(images.answer, limits, tmp_path, lambda connection, headers: "")
     await server.listen("127.0.0.1", 0)
     connection = http.client.HTTPConnection("127.0.0.1", server.port, timeout=60)
 
@@ -47,4 +48,19 @@ async def test_a_layer_larger_than_the_servers_memory_is_kept_until_its_image_is
         assert (await ask("GET", blob))[0] == 404
     finally:
         connection.close()
+        await server.close()
+
+
+async def test_a_stranger_is_refused_before_their_body_takes_room_on_the_disk(tmp_path: Path) -> None:
+    answer, limits = FolderRegistry(tmp_path).answer, Limits(body_bytes=1 << 30)
+    server = SpoolingServer(answer, limits, tmp_path, lambda connection, headers: f"not for {headers['host']}")
+    await server.listen("127.0.0.1", 0)
+    reader, writer = await asyncio.open_connection("127.0.0.1", server.port)
+    try:
+        writer.write(b"POST /v2/ HTTP/1.1\r\nHost: you\r\nContent-Length: 999999999\r\n\r\n" + bytes(IN_MEMORY + 1))
+        said = await asyncio.wait_for(reader.read(), 20)
+        assert said.startswith(b"HTTP/1.1 403")
+        assert b"not for you" in said
+    finally:
+        writer.close()
         await server.close()
