@@ -104,8 +104,17 @@ def validate_new(pod: Obj, errs: FieldErrors) -> None:
             errs.required(f"spec.volumes[{index}].image.reference")
 
 
+def _stays_mirror(new: Obj, old: Obj, errs: FieldErrors) -> None:
+    """A mirror is admitted and authorized by other rules than a pod that runs, so neither becomes the other."""
+    now, before = ((each["metadata"].get("annotations") or {}).get(MIRROR) for each in (new, old))
+    if now != before:
+        change = "add" if before is None else "remove or update"
+        errs.forbidden(f"metadata.annotations[{MIRROR}]", f"may not {change} mirror pod annotation")
+
+
 def validate_update(new: Obj, old: Obj, errs: FieldErrors) -> None:
     """Only images, the deadline, tolerations and gates change; a gated pod may also narrow its nodes."""
+    _stays_mirror(new, old, errs)
     spec, before = new["spec"], old["spec"]
     for field in ("containers", "initContainers"):
         if len(spec.get(field) or ()) != len(before.get(field) or ()):
@@ -201,6 +210,7 @@ def prepare_status_update(new: Obj, old: Obj) -> None:
 
 
 def validate_status_update(new: Obj, old: Obj, errs: FieldErrors) -> None:
+    _stays_mirror(new, old, errs)
     status, before = new.get("status") or {}, old.get("status") or {}
     for index, condition in enumerate(status.get("conditions") or ()):
         kind = condition.get("type", "")

@@ -4,11 +4,13 @@ from __future__ import annotations
 
 from typing import Any
 
+import pytest
 from tests.support.apiserver import api_server
 
 from navarch.apiserver.auth.interface import Attributes
 from navarch.apiserver.request import User
 from navarch.client.resources import PODS, SERVICE_ACCOUNTS
+from navarch.machinery.errors import StatusError
 
 NAMESPACE = "default"
 
@@ -95,6 +97,20 @@ async def test_a_mirror_pod_opens_nothing():
         del mirror["metadata"]["annotations"]
         assert ("secrets", "", "s") in list(references_of(mirror))
         assert not may(server, "one", "get", "secrets", "s")
+
+
+async def test_no_mirror_becomes_a_pod_that_runs_nor_the_other_way():
+    async with api_server() as server:
+        await start(server)
+        mirror = pod("mirror", "one")
+        mirror["metadata"]["annotations"] = {"kubernetes.io/config.mirror": "x"}
+        for each in (mirror, pod("runs", "one")):
+            await server.system.create(PODS, each, NAMESPACE)
+        for name, value in (("mirror", None), ("mirror", "y"), ("runs", "x")):
+            patch = {"metadata": {"annotations": {"kubernetes.io/config.mirror": value}}}
+            for subresource in ("", "status"):
+                with pytest.raises(StatusError, match="mirror pod annotation"):
+                    await server.system.patch(PODS, name, patch, NAMESPACE, subresource=subresource)
 
 
 async def test_pods_that_need_nothing_come_and_go():
