@@ -9,9 +9,22 @@ from navarch.cli.verbs import VerbGroup
 from navarch.cluster import kubeconfig
 from navarch.learn import screens
 from navarch.learn.course import Course
+from navarch.learn.lesson import find
 
 
-@click.group("learn", cls=VerbGroup, invoke_without_command=True)
+class LearnGroup(VerbGroup):
+    """Tells somebody who has left out the word `start` what to type."""
+
+    def resolve_command(
+        self, ctx: click.Context, args: list[str]
+    ) -> tuple[str | None, click.Command | None, list[str]]:
+        if not ctx.resilient_parsing and (args[0] == "next" or find(args[0])):
+            which = "" if args[0] == "next" else f" {args[0]}"
+            raise click.ClickException(f"to begin that lesson, type: navarch learn start{which}")
+        return super().resolve_command(ctx, args)
+
+
+@click.group("learn", cls=LearnGroup, invoke_without_command=True)
 @click.pass_context
 def command(ctx: click.Context) -> None:
     """Learn Kubernetes by repairing what is broken. Alone, it says where you are and what to type next.
@@ -19,14 +32,19 @@ def command(ctx: click.Context) -> None:
     \b
     navarch learn start       the next lesson; kubectl talks to its cluster from then on
     navarch learn check       is it repaired?
-    navarch learn stop        kubectl has its context back
+    navarch learn stop        kubectl talks to the cluster that it had before
 
     It works offline and without root. Lessons that need real containers get a namespace of their own on your cluster.
     """
     if ctx.invoked_subcommand is None:
         course = Course()
         attempt = course.progress().attempt
-        _say(_lesson(course) if attempt and not attempt.solved else screens.welcome(course.progress()))
+        if not attempt or attempt.solved:
+            _say(screens.welcome(course.progress()))
+        elif lost := course.lost():
+            _say(screens.lost_screen(course.current()[1], lost))
+        else:
+            _say(_lesson(course))
 
 
 @command.command("list")
@@ -84,7 +102,7 @@ def reset() -> None:
 
 @command.command("stop")
 def stop() -> None:
-    """Tidy up, and give kubectl its context back."""
+    """Tidy up, and lead kubectl back to the cluster that it had before."""
     with explained():
         Course().stop()
     _say(screens.farewell(_context()))

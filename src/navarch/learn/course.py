@@ -11,6 +11,7 @@ from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 
+from navarch.client.resources import NAMESPACES
 from navarch.cluster import kubeconfig
 from navarch.cluster.adminapi import AdminApi, message_of
 from navarch.cluster.errors import ClusterError
@@ -18,7 +19,7 @@ from navarch.host import config_file
 from navarch.host.files import exclusively
 from navarch.learn import real, simulated
 from navarch.learn.exercise import judge, set_up
-from navarch.learn.lesson import Lesson, exercise, find, lessons
+from navarch.learn.lesson import Lesson, exercise, files_of, find, lessons
 from navarch.learn.place import Place
 from navarch.machinery.clock import RealWorld
 from navarch.machinery.types import Obj
@@ -28,6 +29,8 @@ CONTEXT = "navarch-learn.lesson"
 PATIENCE = {"simulated": 1.0, "real": 5.0}
 """Seconds that a check gives the cluster to catch up with a repair."""
 SEEDS = 1000
+NO_CLUSTER = "the lesson's cluster does not answer: it may have been taken down, or the machine was restarted"
+NO_NAMESPACE = "the lesson's namespace was deleted, with all that was in it"
 
 
 @dataclass(frozen=True, slots=True)
@@ -41,6 +44,8 @@ class Attempt:
     """That of the namespace, where one was made on a real cluster."""
     hints: int = 0
     solved: bool = False
+    half_made: bool = False
+    """It is being set up, or that was cut short."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -91,6 +96,21 @@ class Course:
         attempt, lesson = self.current()
         return Place(AdminApi(self.access()), attempt.namespace, lesson.cluster == "simulated")
 
+    def lost(self) -> str:
+        """Says why the exercise under way cannot go on; empty where it can."""
+        attempt, lesson = self.current()
+        if lesson.cluster == "none":
+            return ""
+        if attempt.half_made:
+            return "the exercise was not set up to its end"
+        try:
+            namespace = AdminApi(self.access()).get(NAMESPACES.path(name=attempt.namespace))
+        except urllib.error.HTTPError as error:
+            return NO_NAMESPACE if error.code == 404 else ""
+        except (OSError, ClusterError):
+            return NO_CLUSTER
+        return NO_NAMESPACE if "deletionTimestamp" in namespace["metadata"] else ""
+
     def start(self, word: str = "", seed: int | None = None) -> None:
         """Begins a lesson, by default the next, in place of the one under way."""
         with self._alone():
@@ -119,15 +139,16 @@ class Course:
         else:
             raise ClusterError(_without_containers(lesson, progress))
         self._remove_namespace(progress)
-        config_file.write(self._file, replace(progress, attempt=attempt))
+        config_file.write(self._file, replace(progress, attempt=replace(attempt, half_made=True)))
         access = kubeconfig.renamed(access, CONTEXT)
         access["contexts"][0]["context"]["namespace"] = attempt.namespace
         kubeconfig.use_context(access)
         lesson = self.current()[1]
         self._files.mkdir(exist_ok=True)
-        for name, text in lesson.files.items():
+        for name, text in files_of(lesson).items():
             (self._files / name).write_text(text)
         set_up(lesson, self.place())
+        config_file.write(self._file, replace(progress, attempt=attempt))
 
     def reset(self) -> None:
         """Begins the same exercise again, with the same fault."""
@@ -138,6 +159,8 @@ class Course:
         """Returns what is still wrong; where nothing is, the lesson is done."""
         with self._alone():
             _, lesson = self.current()
+            if lost := self.lost():
+                raise ClusterError(f"{lost}. Type: navarch learn reset")
             wrong = judge(lesson, self.place(), PATIENCE[lesson.cluster]) if lesson.goals else []
             if not wrong:
                 self._solved(self.progress())
@@ -165,7 +188,12 @@ class Course:
 
     def _leave(self, progress: Progress) -> None:
         self._remove_namespace(progress)
+        in_use = kubeconfig.merged_files()["current-context"] == CONTEXT
         kubeconfig.remove_context(CONTEXT)
+        # The context before the lesson's is forgotten when its cluster is taken down, also if that comes up again.
+        nowhere = in_use and not kubeconfig.merged_files()["current-context"]
+        if nowhere and (access := real.find(progress.real_context, CONTEXT)):
+            kubeconfig.use_context(access)
         shutil.rmtree(self._files, ignore_errors=True)
 
     def _remove_namespace(self, progress: Progress) -> None:
@@ -183,7 +211,7 @@ class Course:
         except urllib.error.HTTPError as error:
             raise ClusterError(f"the cluster refuses: {message_of(error)}. Type: navarch learn reset") from None
         except (urllib.error.URLError, TimeoutError, ConnectionError):
-            raise ClusterError("the lesson's cluster does not answer. Type: navarch learn reset") from None
+            raise ClusterError(f"{NO_CLUSTER}. Type: navarch learn reset") from None
 
 
 def hints(lesson: Lesson) -> list[str]:
@@ -194,7 +222,7 @@ def _without_containers(lesson: Lesson, progress: Progress) -> str:
     others = [each.name for each in lessons() if each.cluster == "real"]
     other = replace(progress, done=[*progress.done, *others]).after(lesson.name)
     return (
-        f"lesson {lesson.name} needs real containers, and your kubeconfig leads to no cluster on this machine that runs any.\n"
-        f"On Linux, make one with `sudo navarch up`, and then type: navarch learn start {lesson.name}\n"
+        f"lesson {lesson.name} needs real containers, and kubectl knows no cluster on this machine that runs any.\n"
+        f"On Linux, make one with `sudo script/up` (or `navarch up` as root), and then type: navarch learn start {lesson.name}\n"
         f"Or go on without: navarch learn {f'start {other.name}' if other else 'list'}"
     )

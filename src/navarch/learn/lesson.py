@@ -26,6 +26,8 @@ class Step(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     delete: str = ""
     create: str = ""
     """Manifests, as YAML."""
+    file: str = ""
+    """In the setup: the learner gets those manifests as a file of this name."""
     patch: str = ""
     merge: str = ""
     """The merge patch for `patch`, as YAML."""
@@ -94,6 +96,12 @@ def exercise(lesson: Lesson, seed: int, given: Mapping[str, str]) -> Lesson:
     }
     values = lesson.values | (faults[0].values if faults else {})
     return filled(filled(msgspec.structs.replace(lesson, faults=faults), values), chosen | dict(given))
+
+
+def files_of(lesson: Lesson) -> dict[str, str]:
+    """Returns the texts that the learner finds in the folder `files`, by name."""
+    steps = (each for step in lesson.setup if step.file for each in repeated(step, step.each))
+    return lesson.files | {step.file: step.create for step in steps}
 
 
 def repeated(thing: T, each: Mapping[str, Sequence[str]]) -> list[T]:

@@ -20,7 +20,11 @@ HINT = ("navarch learn hint", "when you are stuck")
 SOLUTION = ("navarch learn solution", "the commands that repair it")
 RESET = ("navarch learn reset", "the same exercise from its beginning")
 LIST = ("navarch learn list", "all lessons")
-STOP = ("navarch learn stop", "tidy up, and give kubectl its context back")
+STOP = ("navarch learn stop", "tidy up; kubectl leaves the lesson's cluster")
+EDITOR = (
+    "`kubectl edit` opens a text editor. If that is vi: press i, make your change, press Esc, and type `:wq` and Enter. "
+    "`:q!` instead leaves without a change."
+)
 
 
 class Block(NamedTuple):
@@ -31,12 +35,13 @@ class Block(NamedTuple):
 
 
 def blocks(text: str) -> list[Block]:
+    """Splits a text. One that sends the learner into an editor also says how to get out of it."""
     found: list[Block] = []
     for kind, group in groupby(text.splitlines(), lambda line: line.startswith("  ") if line.strip() else None):
         lines = list(group)
         if kind is not None:
             found.append(Block(textwrap.dedent("\n".join(lines)), True) if kind else Block(" ".join(lines)))
-    return found
+    return [*found, Block(EDITOR)] if "kubectl edit" in text else found
 
 
 def where(attempt: Attempt, lesson: Lesson, current_context: str) -> str:
@@ -44,14 +49,17 @@ def where(attempt: Attempt, lesson: Lesson, current_context: str) -> str:
     if lesson.cluster == "none":
         return ""
     if current_context != CONTEXT:
-        talks = f"talks to {current_context}" if current_context else "has no context"
+        talks = f"talks to {current_context}" if current_context else "talks to no cluster"
         return (
             f"Careful: kubectl {talks} now. This leads it back to the lesson:\n  kubectl config use-context {CONTEXT}"
         )
     if lesson.cluster == "real":
-        return f"kubectl now talks to your real cluster, in the lesson's own namespace {attempt.namespace} (context {CONTEXT})."
+        return (
+            f"kubectl now talks to your real cluster, in the lesson's own namespace {attempt.namespace}. "
+            "A namespace is like a folder: it keeps the lesson apart from all else."
+        )
     return (
-        f"kubectl now talks to a practice cluster (context {CONTEXT}). Its six machines are simulated: "
+        "kubectl now talks to a practice cluster, in all your terminals. Its six machines are simulated: "
         "Kubernetes itself is real there, but pods have no containers, logs or traffic."
     )
 
@@ -71,7 +79,11 @@ def lesson_screen(progress: Progress, attempt: Attempt, lesson: Lesson, current_
     parts = [lesson.text, where(attempt, lesson, current_context), lesson.task and f"YOUR TASK: {lesson.task}"]
     if attempt.solved:
         return f"{title} (done)\n\n" + _screen(parts, _onwards(progress))
-    return f"{title} (seed {attempt.seed})\n\n" + _screen(parts, [CHECK, HINT, RESET, STOP])
+    return f"{title}\n\n" + _screen(parts, [CHECK, HINT, RESET, STOP])
+
+
+def lost_screen(lesson: Lesson, why: str) -> str:
+    return _screen([f"You were at {heading(lesson)}. But {why}. Your progress is kept."], [RESET, LIST, STOP])
 
 
 def listing(progress: Progress) -> str:
@@ -85,9 +97,14 @@ def listing(progress: Progress) -> str:
                 f"  {mark:<4} {number:>2}  {lesson.name:<16} {lesson.title}{' *' * (lesson.cluster == 'real')}"
             )
     note = "* needs real containers, and so a cluster from `navarch up`. The others need neither root nor Linux."
-    return (
-        "\n".join(lines) + "\n\n" + _screen([note], [*_onwards(progress)[:1], ("navarch learn start 6", "any lesson")])
+    now = progress.attempt
+    same = (
+        f"This gives somebody else your very exercise: `navarch learn start {now.lesson} --seed {now.seed}`"
+        if now
+        else ""
     )
+    onwards = [*_onwards(progress)[:1], ("navarch learn start 6", "any lesson")]
+    return "\n".join(lines) + "\n\n" + _screen([note, same], onwards)
 
 
 def verdict(progress: Progress, attempt: Attempt, lesson: Lesson, wrong: Sequence[str], current_context: str) -> str:
@@ -120,7 +137,7 @@ def solution_screen(lesson: Lesson) -> str:
 
 
 def farewell(current_context: str) -> str:
-    talks = f"kubectl talks to {current_context} again." if current_context else "kubectl has no context now."
+    talks = f"kubectl talks to {current_context} again." if current_context else "kubectl talks to no cluster now."
     return _screen([f"The exercise is gone, and your progress is kept. {talks}"], [("navarch learn start", "go on")])
 
 

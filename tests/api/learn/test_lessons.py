@@ -42,10 +42,10 @@ def test_the_screen_leads_from_nothing_to_a_repair(learner: Learner) -> None:
     assert "navarch learn start" in learner.learn("check")
     screen = learner.learn("start", "--seed", "0")
     assert "simulated" in screen and learner.shell("kubectl config current-context").strip() == CONTEXT
-    nodes, pods, plan = (learner.shell(line) for line in commands(screen)[:3])
+    nodes, pods, file, deleted, made = (learner.shell(line) for line in commands(screen))
     assert nodes.count(" Ready ") == 6
     assert (pods.count("Running"), pods.count("Pending")) == (17, 1)
-    assert ["app-1-1", "node-1", "8001", "Running"] in [line.split() for line in plan.splitlines()]
+    assert "hostPort: 8002" in file and "deleted" in deleted and "created" in made
     assert "is Pending" in learner.learn("check")
     assert "Hint 1 of 3" in learner.learn("hint")
     (why,) = commands(learner.learn("hint"))
@@ -107,6 +107,27 @@ def test_a_lesson_with_containers_needs_a_cluster_and_names_one_that_does_not(le
     learner.learn("start", "users")
     assert "needs real containers" in learner.learn("start", "pods")
     assert learner.exercise().name == "users"
+
+
+def test_a_learner_whose_exercise_is_lost_is_told_and_passes_no_check(
+    learner: Learner, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    def ctrl_c(*_: object) -> None:
+        raise KeyboardInterrupt
+
+    with monkeypatch.context() as patch:
+        patch.setattr("navarch.learn.course.set_up", ctrl_c)
+        learner.navarch("learn", "start", "users")
+    assert "not set up to its end" in " ".join(learner.learn().split())
+    assert "not set up to its end" in learner.learn("check")
+    assert "YOUR TASK" in learner.learn("reset") and "YOUR TASK" in learner.learn()
+    learner.shell(f"kubectl config set-cluster {CONTEXT} --server=https://127.0.0.1:1")
+    assert "does not answer" in " ".join(learner.learn().split())
+
+
+def test_a_lesson_without_the_word_start_leads_to_it(learner: Learner) -> None:
+    assert learner.learn("2").endswith("navarch learn start 2\n")
+    assert learner.learn("next").endswith("navarch learn start\n")
 
 
 def test_stop_gives_the_context_back(learner: Learner) -> None:

@@ -4,13 +4,15 @@ cluster: simulated
 text: |
   A Deployment is a standing order: keep so many pods of this image running, anywhere. Kubernetes picks the nodes, and
   replaces every pod that goes. Each pod has an address of its own, so ports no longer clash, and a Service gives each
-  application a name that stays. Delete a pod, and look for its successor:
+  application a name that stays. Pods now get their names by chance, so you pick them by a label, such as app=app-1-1.
+  Delete a pod, and look for its successor, which is the youngest:
 
     kubectl get deployments
     kubectl delete pod -l app=app-1-1
     kubectl get pods -o wide
 
-  These make a Deployment, change its number of pods, and move all pods off a node:
+  These make a Deployment, change its number of pods (replicas), and move all pods off a node. Put a real name
+  in the place of NAME or NODE:
 
     kubectl create deployment NAME --image=nginx
     kubectl scale deployment NAME --replicas=1

@@ -3,14 +3,19 @@ title: What happens on kubectl apply
 cluster: real
 text: |
   What you want is usually written in a file, a manifest, and sent with `kubectl apply`. Five parts then take turns.
-  The API server checks it, and keeps it in the store (etcd). The Deployment controller makes a ReplicaSet, and the
-  ReplicaSet controller makes pods. The scheduler picks a node for each. That node's kubelet starts the containers.
+  The API server, to which kubectl talks, checks it, and keeps it in a database (etcd). Two controllers, programs that
+  make true what is written there, come next: one makes a ReplicaSet, which stands for one version of the Deployment,
+  and the other makes its pods. The scheduler picks a node for each. The kubelet, Kubernetes' program on that node,
+  starts the containers.
 
   No part calls another. Each watches the API server for work, and writes its result back there. Read a manifest, and
   follow it through the cluster, with the real times:
 
     cat {{files}}/hello.yaml
     navarch trace kubectl apply -f {{files}}/hello.yaml
+
+  The first lines are the API server's checks: who you are, whether you may (RBAC), and the cluster's own rules
+  (admission). The sandbox near the end is the room, with an address, that the containers of a pod share.
 
   Somebody has applied a second Deployment, web. A change that is stuck stops at one of these parts, and what is there
   tells you at which:
@@ -67,8 +72,8 @@ faults:
     values: {account: website}
     symptom: is refused its pods
     hint: >-
-      The ReplicaSet controller may not make the pod, which is to run as a service account that is not there.
-      Make the account, or name another with `kubectl set serviceaccount`.
+      The ReplicaSet controller may not make the pod, which is to run as a service account (a user for programs) that
+      is not there. Make the account, or name another with `kubectl set serviceaccount`.
     solution: [kubectl set serviceaccount deployment web default]
   - name: at-the-scheduler
     values: {cpu: "1000"}

@@ -45,7 +45,7 @@ setup:
 goals:
   - {goal: runs, deployment: web}
   - goal: has
-    object: deployment/web
+    object: Deployment/web
     fields: {spec: {template: {spec: {containers: [{readinessProbe: {}}]}}}}
     otherwise: Deployment web has lost its readiness probe, so ready no longer means anything.
 hints:

@@ -2,8 +2,8 @@ chapter: Running applications
 title: Rolling out a new version
 cluster: simulated
 text: |
-  When you change the pod template of a Deployment, it makes a new ReplicaSet, and moves over to it a few pods at a
-  time. It goes on only as new pods get ready. So a bad version gets stuck early, while the old pods go on serving.
+  A Deployment's template says what its pods look like. When you change that, it makes a new ReplicaSet, and moves over
+  to it a few pods at a time. That is a rollout. It goes on only as new pods get ready. So a bad version gets stuck early, while the old pods go on serving.
   Old ReplicaSets are kept, and `kubectl rollout undo` returns to the last one.
 
     kubectl get deployments,replicasets,pods
@@ -27,7 +27,7 @@ setup:
 goals:
   - {goal: runs, deployment: shop, pods: 4}
   - goal: has
-    object: deployment/shop
+    object: Deployment/shop
     fields: {spec: {template: {spec: {containers: [{env: [{name: VERSION, value: "2"}]}]}}}}
     otherwise: Deployment shop is not at VERSION=2. Going back is good first aid, but version 2 is still to come.
 hints:

@@ -3,7 +3,7 @@ title: Services and their names
 cluster: real
 text: |
   Pods come and go, and their addresses with them. A Service is one address that stays. It passes each connection to a
-  ready pod whose labels match its selector, from its own `port` to the pod's `targetPort`. The cluster's DNS knows it by
+  ready pod whose labels match its selector, from its own `port` to the pod's `targetPort`. The cluster's directory of names, DNS, knows it by
   name: shop from within this namespace, and shop.{{namespace}} from any other.
 
   A visitor asks for the shop every two seconds, and writes down what it gets. You can ask from its pod, too:
@@ -58,7 +58,7 @@ goals:
   - {goal: answers, service: shop, text: The shop is open}
   - {goal: runs, deployment: visitor}
   - goal: has
-    object: deployment/visitor
+    object: Deployment/visitor
     fields: {spec: {template: {spec: {containers: [{readinessProbe: {}}]}}}}
     otherwise: The visitor has lost its readiness probe, by which it tells that it was served.
 hints:

@@ -7,10 +7,10 @@ text: |
   a set of such rules, and its class says which proxy is to follow them.
 
   Navarch starts its proxy with the first Ingress, which takes some seconds. While there is one, the proxy also answers
-  on this machine's own address. Ask it for the shop:
+  on this machine's own address. Ask it for the shop. The answer's first line has a number, and 200 means well:
 
     kubectl get ingress,services
-    curl --noproxy '*' -m 5 -H 'Host: {{namespace}}.test' http://$(kubectl get ingress shop -o jsonpath='{.status.loadBalancer.ingress[0].ip}')/
+    curl -sSi --noproxy '*' -m 5 -H 'Host: {{namespace}}.test' http://$(kubectl get ingress shop -o jsonpath='{.status.loadBalancer.ingress[0].ip}')/
 task: Requests for the host {{namespace}}.test should reach the shop, and do not. Repair the Ingress.
 afterwards: Try the curl line again. For HTTPS, an Ingress names a Secret with a certificate under `tls`.
 values: {host: "{{namespace}}.test", service: shop, port: "80"}

@@ -111,7 +111,7 @@ function Course() {
       <h1>${lesson?.heading ?? "Learn Kubernetes"}</h1>
       ${error && html`<${Failure} error=${error} />`}
       <div class="card">
-        <${Text} blocks=${lesson?.text ?? [{ text: course.welcome }, { text: "A lesson points your kubectl at its cluster, until you type `navarch learn stop`." }]} />
+        <${Text} blocks=${lesson?.text ?? [{ text: course.welcome }, { text: "You read and check here, and type the commands in a terminal. A lesson points your kubectl at its cluster, until you type `navarch learn stop`." }]} />
         <div class="muted"><${Text} blocks=${lesson?.where ?? []} /></div>
       </div>
       ${lesson?.task && html`<${Task} key="${lesson.name} ${lesson.seed}" lesson=${lesson} wrong=${wrong} busy=${busy} act=${act} />`}
