@@ -93,11 +93,12 @@ def _kind_and_name(words: Sequence[str]) -> tuple[str, str]:
 
 
 def _object(asking: Asking, words: Sequence[str]) -> None:
-    from navarch.why.asking import ask
+    from navarch.why.asking import ask, ask_by_name
 
-    kind, name = _kind_and_name(words)
+    alone = len(words) == 1 and words[0] not in ("", *FIRST_WORDS) and "/" not in words[0]
+    kind, name = ("", words[0]) if alone else _kind_and_name(words)
     with asking.connected() as (fetch, namespace):
-        found = ask(kind, name, namespace, fetch)
+        found = ask(kind, name, namespace, fetch) if kind else ask_by_name(name, namespace, fetch)
     asking.show(found.to_json(), found.lines())
 
 
@@ -163,6 +164,8 @@ def _forbidden(asking: Asking, words: Sequence[str], user: str, groups: Sequence
             who, where = question.user_named(user, groups), "" if everywhere else namespace
             asked = asked or question.from_words(who, words[0], words[1], where, remote.fetch)
             found = explain(asked, remote.fetch, remote.post)
+        elif list(words) == ["-"] and "forbidden" not in message.lower():
+            raise click.ClickException('what came in does not say "forbidden": it tells of no right that is missing')
         else:
             raise click.UsageError(
                 "ask navarch why forbidden VERB RESOURCE[/NAME], or give kubectl's error in 'quotes'"

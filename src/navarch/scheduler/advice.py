@@ -10,6 +10,7 @@ from dataclasses import dataclass, field
 
 from navarch.api.podspec.placement import ports_conflict, selects, tolerates
 from navarch.api.podspec.resources import amount
+from navarch.api.well_known import HOSTNAME
 from navarch.machinery import trees
 from navarch.machinery.types import Obj
 from navarch.scheduler.cycle.cycle import Cycle
@@ -145,7 +146,8 @@ def _labels(cycle: Cycle, slot: int, change: _Change) -> bool:
     labels = change.node["metadata"].setdefault("labels", {})
     missing = {key: value for key, value in selector.items() if labels.get(key) != value}
     for key, value in missing.items():
-        change.words.append(f"the node had the label {key}={value}")
+        by_name = key == HOSTNAME  # nobody gives a node the name of another
+        change.words.append(f"it did not ask for node {value}" if by_name else f"the node had the label {key}={value}")
         change.cost += 1
     labels.update(missing)
     required = ((spec.get("affinity") or {}).get("nodeAffinity") or {}).get(

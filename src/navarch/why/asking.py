@@ -7,6 +7,7 @@ from contextlib import suppress
 from difflib import get_close_matches
 from urllib.parse import quote
 
+from navarch.client import resources
 from navarch.client.discovery import ROOTS, Served, served_in
 from navarch.client.interface import Resource
 from navarch.machinery.trees import get
@@ -23,6 +24,18 @@ EVERYDAY = {
     "certificate": ("secrets", "certificatesigningrequests"),
 }
 """Words that kubectl does not know, unless a custom resource is called so -> the resources that they may mean."""
+BY_NAME = (
+    resources.DEPLOYMENTS,
+    resources.STATEFUL_SETS,
+    resources.DAEMON_SETS,
+    resources.CRON_JOBS,
+    resources.JOBS,
+    resources.PODS,
+    resources.SERVICES,
+    resources.INGRESSES,
+    resources.NODES,
+)
+"""Where a name is looked for that comes without its kind."""
 
 
 def discover(fetch: Fetch) -> Iterator[Served]:
@@ -69,6 +82,23 @@ def ask(word: str, name: str, namespace: str, fetch: Fetch) -> Explanation:
         return explain(question, fetch)
     except NotFound:
         raise not_found(served.resource, served.kind, name, namespace, fetch) from None
+
+
+def ask_by_name(name: str, namespace: str, fetch: Fetch) -> Explanation:
+    """Explains what has a name, whatever its kind; of several, the first that is not well. Raises NotFound and Unknown."""
+    found: list[Explanation] = []
+    for resource in BY_NAME:
+        with suppress(Unknown):
+            if fetch(resource.path(quote(namespace, safe=""), quote(name, safe=""))):
+                found.append(ask(resource.plural, name, namespace, fetch))
+    if found:
+        return min(found, key=lambda each: (each.result != "failed", each.well))
+    if name in EVERYDAY or any(name.lower() in served.names() for served in discover(fetch)):
+        raise NotFound(f"which one? Type navarch why {name} NAME, or navarch why alone for all that is not well")
+    raise NotFound(
+        f'found no pod, Deployment, Service or the like called "{name}" in namespace {namespace}; '
+        "type navarch why KIND/NAME, or navarch why alone for all that is not well"
+    )
 
 
 def not_found(resource: Resource, kind: str, name: str, namespace: str, fetch: Fetch) -> NotFound:

@@ -97,7 +97,7 @@ class Container(NamedTuple):
                 part, text = get(event, "involvedObject", "fieldPath", default=""), event.get("message", "")
                 ours = not part or part.endswith(f"{{{self.spec['name']}}}")
                 if ours and text.startswith(begins) and last_seen(event) >= (since or ""):
-                    return brief(text.removeprefix(begins).lstrip(": ")) or "no more is said"
+                    return brief(text.removeprefix(begins).lstrip(": ")) or "it gives no reason"
         return ""
 
 
@@ -307,4 +307,6 @@ def _probed(probe: Obj) -> str:
     if http := probe.get("httpGet"):
         return f" of {http.get('path', '/')} on port {http['port']}"
     port = get(probe, "tcpSocket", "port") or get(probe, "grpc", "port")
+    if command := get(probe, "exec", "command"):
+        return f" ({brief(' '.join(command))})"
     return f" of port {port}" if port else ""

@@ -135,6 +135,13 @@ def _unscheduled(pod: Subject, scheduling: Obj) -> Finding:
         if "unbound immediate PersistentVolumeClaims" in message:  # the check of claims finds one that is broken
             return Finding("waiting", f"pod {pod.name} gets a node once its claims have their volumes", watch)
         said = brief(re.split(r" (?:no new claims to deallocate, )?preemption: ", message)[0])
+        if "ReadWriteOncePod" in said:
+            remedy = "run one pod only, or give each pod a claim of its own"
+            return Finding(
+                "failed",
+                f"pod {pod.name} needs a claim that is for one pod at a time (ReadWriteOncePod), and in use",
+                remedy,
+            )
         remedy = scheduling.get("change") or ("kubectl describe nodes" if "0/" in said else pod.kubectl("describe"))
         return Finding("failed", f"no node takes pod {pod.name}: {said}", remedy)
     if pod.now - created_at(pod.obj) < SCHEDULER_SECONDS:

@@ -78,7 +78,9 @@ def remote(kubeconfig: Path) -> closing[Remote]:
     return closing(Remote(yaml.safe_load(kubeconfig.read_text()), kubeconfig))
 
 
-@pytest.mark.parametrize("asked", ["deployment/web", "deploy web", "Deployment.apps/web", "deployments.v1.apps web"])
+@pytest.mark.parametrize(
+    "asked", ["web", "deployment/web", "deploy web", "Deployment.apps/web", "deployments.v1.apps web"]
+)
 def test_the_cause_and_its_remedy_come_first(shop: Cluster, asked: str) -> None:
     assert why(shop.kubeconfig, asked).startswith(f"{CAUSE}\n  remedy: {REMEDY}\n\nDeployment default/web\nFAILED")
 
@@ -96,6 +98,8 @@ def test_a_custom_resource_is_found_by_its_short_name(shop: Cluster) -> None:
     ("asked", "hint"),
     [
         ("deplyoment/web", "did you mean deployment?"),
+        ("pods", "which one? Type navarch why pods NAME"),
+        ("zzz", "type navarch why KIND/NAME"),
         ("deploy/wbe", "did you mean deployment/web?"),
         ("pod/fine", "did you mean pod/fine-"),
         ("job/later", "did you mean job/later -n other?"),
@@ -243,4 +247,5 @@ def test_an_everyday_word_finds_its_kind(shop: Cluster) -> None:
 def test_forbidden_ends_with_1_and_tells_nobody_of_others(shop: Cluster) -> None:
     assert why(shop.kubeconfig, "forbidden list pods --as jane", 1).startswith("User jane may not list pods")
     assert why(shop.kubeconfig, "forbidden list pods").startswith("User kubernetes-admin may list pods")
+    assert "no right that is missing" in why(shop.kubeconfig, "forbidden -", 1)
     assert "subjectaccessreviews" in why(shop.kubeconfig_for("jane"), "forbidden list pods --as joe", 1)

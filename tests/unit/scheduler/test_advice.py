@@ -27,6 +27,7 @@ def full(**spec: Any) -> Cycle:
         (full(taints=[TAINT]), pod(), "it tolerated the taint dedicated=db:NoSchedule"),
         (full(unschedulable=True), pod(), "the node were uncordoned (kubectl uncordon a)"),
         (full(), pod(nodeSelector={"disk": "ssd"}), "the node had the label disk=ssd"),
+        (full(), pod(nodeSelector={"kubernetes.io/hostname": "b"}), "it did not ask for node b"),
         (full(), pod(ports=(80,)), "host port 80 were not taken there"),
         (
             full(taints=[TAINT]),

@@ -18,6 +18,8 @@
 - {name: no class and no volume, steps: [claim: [data, {storageClassName: "", size: 1Pi, volumeMode: Block}]], ask: pvc/data, cause: "*no class that would make one.", remedy: "*standard*"}
 - {name: a class that makes no volumes, steps: [storage_class: kubernetes.io/no-provisioner, *claim], ask: pvc/data, cause: "*its class $ns makes none.", remedy: "*"}
 - {name: a typo in the class, steps: [storage_class: navarch.io/local, claim: [data, {storageClassName: $nsx}]], ask: pvc/data, mends: true, cause: "*does not exist.", remedy: '*"$ns"*'}
+- {name: a claim for one pod and two that want it, steps: [claim: [data, {storageClassName: standard, accessModes: [ReadWriteOncePod]}], *user, *runs, make: [pod/second, {pod: *mounts}]],
+   ask: pod/second, cause: "Pod second needs a claim that is for one pod at a time*", remedy: run one pod only*}
 - {name: a claim that is bound, steps: [*volume, *claim], ask: pvc/data, finds: [is bound to volume v$ns]}
 - {name: a claim waits for its first pod, steps: [*standard], ask: pvc/data, result: waiting, cause: "*when the first pod uses it*", remedy: start a pod*}
 - {name: a claim whose pod fits no node, steps: [*standard, make: [pod/db, {pod: {<<: *mounts, nodeSelector: {disk: gold}}}]], ask: pvc/data, cause: "*db*node*", remedy: "*", finds: [when pod db has a node]}
