@@ -39,6 +39,17 @@ def test_the_map_has_pods_in_their_nodes_and_marks_those_behind_a_way_in(cluster
     expect(page.get_by_role("rowheader")).to_have_count(count)
 
 
+def test_the_clusters_own_parts_stand_apart_from_applications(cluster: Cluster, visit: Visit) -> None:
+    spec = {"nodeName": "hollow-0", "containers": [{"name": "part", "image": "part"}]}
+    cluster.client.apply({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "part"}, "spec": spec}, "kube-system")
+    page = visit(cluster)
+    expect(page.locator(".box .parts + ul").get_by_role("listitem")).to_have_text(["part"])
+    expect(page.locator(".way", has_text="cart")).to_be_visible()
+    expect(page.locator(".way", has_text="kubernetes")).to_have_count(0)
+    cluster.client.delete("pods", "part", "kube-system")
+    expect(page.locator(".box .parts")).to_have_count(0)
+
+
 def test_each_trouble_is_told_once_with_its_why_and_goes_when_it_is_mended(cluster: Cluster, visit: Visit) -> None:
     page = visit(cluster, color_scheme="dark")
     troubles = page.get_by_role("region", name="Not well").locator(".troubles > li")

@@ -63,7 +63,9 @@ async def _serve(kubeconfig: Obj, port: int | None, opens: bool, stop_event: asy
         holders = (os.getuid(), int(os.environ.get("SUDO_UID") or 0)) if sys.platform == "linux" else ()
         threading.Thread(target=webbrowser.open, args=(gateway.url_for_once(holders),), daemon=True).start()
     else:
-        click.echo(f"On another machine, first run there: ssh -L {gateway.port}:127.0.0.1:{gateway.port} THIS-MACHINE")
+        click.echo("Open that address in your browser, and go on typing in a second terminal.")
+        click.echo("If the browser is on another machine, first run there:")
+        click.echo(f"  ssh -L {gateway.port}:127.0.0.1:{gateway.port} THIS-MACHINE")
     await stop_event.wait()
     await gateway.close()
 

@@ -27,6 +27,10 @@ export function workloadOf({ metadata: { name, generateName, labels } }) {
   return hash && stem.endsWith(`-${hash}`) ? stem.slice(0, -hash.length - 1) : stem;
 }
 
+/** Tells whether a pod or a Service is a part of the cluster itself, and not of somebody's application. */
+export const isClusters = ({ object: { kind, metadata } }) =>
+  metadata.namespace === "kube-system" || (kind === "Service" && metadata.namespace === "default" && metadata.name === "kubernetes");
+
 /** Returns `{name, node, pods}` for each node, and one for the pods that have none. A node that is not listed is known by its pods. */
 export function boxes(nodes, pods) {
   const placed = Map.groupBy(pods, (pod) => pod.cell("node").replace("<none>", ""));

@@ -1,6 +1,6 @@
 // The map: what is not well and why, the ways in, and nodes as boxes with their pods in them.
 import { resourceNamed } from "./api.js";
-import { atMost, boxes, doors, entries, serviceWays, troubles, workloadOf } from "./layout.js";
+import { atMost, boxes, doors, entries, isClusters, serviceWays, troubles, workloadOf } from "./layout.js";
 import { Refused } from "./list.js";
 import { useLive } from "./live.js";
 import { go, hrefOf, hrefTo, namespace } from "./router.js";
@@ -90,6 +90,15 @@ function NamedPod({ pod: { object, name, health, cell }, lit }) {
   </li>`;
 }
 
+/** Shows the pods of applications, and below them the cluster's own. */
+function NamedPods({ pods, lit }) {
+  const list = (some) =>
+    some.length > 0 && html`<ul>${some.map((pod) => html`<${NamedPod} key=${pod.key} pod=${pod} lit=${lit?.has(pod)} />`)}</ul>`;
+  const parts = pods.filter(isClusters);
+  return html`${list(pods.filter((pod) => !isClusters(pod)))}
+  ${parts.length > 0 && html`<p class="parts muted">The cluster's own parts (kube-system)</p>`}${list(parts)}`;
+}
+
 /** Shows many pods as shapes, with one path for all that look alike. It is a picture for the mouse; the box's link lists the same pods. */
 function Squares({ pods, lit }) {
   const told = [...Map.groupBy(pods, (pod) => pod.cell("status"))]
@@ -117,13 +126,7 @@ function Squares({ pods, lit }) {
 function Box({ box: { name, node, pods }, lit, named }) {
   const some = atMost(pods, MOST.podsInBox);
   const drawn = some.map((pod) => `${pod.key} ${pod.health} ${pod.cell("status")} ${lit?.has(pod)}`).join();
-  const inside = useMemo(
-    () =>
-      named
-        ? html`<ul>${some.map((pod) => html`<${NamedPod} key=${pod.key} pod=${pod} lit=${lit?.has(pod)} />`)}</ul>`
-        : html`<${Squares} pods=${some} lit=${lit} />`,
-    [drawn, named],
-  );
+  const inside = useMemo(() => html`<${named ? NamedPods : Squares} pods=${some} lit=${lit} />`, [drawn, named]);
   const notes = node
     ? [node.cell("roles"), ...node.cell("status").split(",")].filter((note) => note !== "<none>" && note !== "Ready")
     : [];
@@ -165,7 +168,8 @@ function useMap() {
     const [pods, nodes, services, ...others] = lists.map(entries);
     const inner = serviceWays(services, pods).sort((a, b) => (a.key < b.key ? -1 : 1));
     const known = lists[2].loaded && !lists[2].error; // else every door would seem to lead nowhere
-    const ways = [...(known ? doors({ ingresses, gateways, routes }, inner, namespace.value) : []), ...inner];
+    const toPods = inner.filter((way) => way.pods || !isClusters(way) || namespace.value === "kube-system");
+    const ways = [...(known ? doors({ ingresses, gateways, routes }, inner, namespace.value) : []), ...toPods];
     return {
       pods,
       nodes,
@@ -190,7 +194,8 @@ export function MapPage() {
   return html`<div class="stack map">
     ${heading} ${map.troubles.length > 0 && html`<${Troubles} found=${map.troubles} />`}
     ${
-      map.pods.every((pod) => pod.object.metadata.namespace === "kube-system" && !namespace.value) &&
+      !map.troubles.length &&
+      map.pods.every((pod) => isClusters(pod) && !namespace.value) &&
       html`<div class="notice row">Nothing of yours runs here yet. This starts two pods: <${Command} text=${first} /></div>`
     }
     <div class="plan">
