@@ -17,13 +17,27 @@ from navarch.host.part_logs import stamp
 FOLLOW_SECONDS = 0.2
 
 
+def _parts(ctx: click.Context, param: click.Parameter, words: tuple[str, ...]) -> tuple[str, ...]:
+    """Whoever names something that is no part probably means an application."""
+    if wrong := [word for word in words if word not in PARTS]:
+        raise click.UsageError(
+            f"{wrong[0]} is none of the cluster's own parts: {', '.join(PARTS)}.\n"
+            "For what an application prints, type: kubectl logs POD"
+        )
+    return words
+
+
+def _completed(ctx: click.Context, param: click.Parameter, incomplete: str) -> list[str]:
+    return [part for part in PARTS if part.startswith(incomplete)]
+
+
 @click.command("logs", epilog=f"\b\nA PART is one of:\n{', '.join(PARTS[:7])},\n{', '.join(PARTS[7:])}")
 @cluster_options
 @click.option("-f", "--follow", is_flag=True, help="Go on showing new lines, until Ctrl-C.")
 @click.option("--since", type=Duration(), help="Only lines that are younger, such as 10m.")
 @click.option("--tail", type=click.IntRange(0), help="Only so many of the newest lines.")
 @click.option("--node", help="Only the processes of this node.")
-@click.argument("parts", nargs=-1, type=click.Choice(PARTS), metavar="[PART ...]")
+@click.argument("parts", nargs=-1, callback=_parts, shell_complete=_completed, metavar="[PART ...]")
 def command(
     name: str,
     state_root: Path,

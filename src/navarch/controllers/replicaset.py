@@ -195,10 +195,12 @@ def manage(flavour: Flavour, observed: Observed, active: Sequence[Obj], now: flo
     wanted = int(observed.set["spec"].get("replicas", 1))
     difference = len(active) - wanted
     if difference < 0:
-        reasons.append(f"{len(active)} of {wanted} pods exist: {-difference} more are needed")
+        reasons.append(
+            f"{len(active)} of {wanted} pods exist: {-difference} more {'is' if difference == -1 else 'are'} needed"
+        )
         return [create_pod(flavour, observed.set) for _ in range(min(-difference, BURST))]
     if difference > 0:
-        reasons.append(f"{len(active)} pods exist where {wanted} are wanted: {difference} are too many")
+        reasons.append(f"{len(active)} pods exist where {wanted} are wanted: {difference} too many")
         chosen = pods_to_delete(active, observed.related, min(difference, BURST), now)
         return [delete_pod(observed.set, pod) for pod in chosen]
     reasons.append(f"{wanted} pods are wanted and exist")

@@ -50,6 +50,11 @@ def test_lines_come_by_time_and_name_their_part(config: ClusterConfig) -> None:
     assert lines[5][1] == "last words ^[[2J"
 
 
+def test_whoever_names_an_application_is_led_to_kubectl() -> None:
+    result = CliRunner().invoke(cli, ["logs", "web"])
+    assert result.exit_code == 2 and "kubectl logs POD" in result.output
+
+
 def test_lines_are_selected(config: ClusterConfig) -> None:
     assert [text for _, text in shown(config, "kube-scheduler")] == ["E b: fourth", "goes on"]
     assert shown(config, "node") == shown(config, "--node", "node-2") == [["kube-proxy@node-2", "W c: third"]]

@@ -98,7 +98,7 @@ def node_address(node: Obj) -> tuple[str, int]:
     status = node.get("status") or {}
     if (status.get("nodeInfo") or {}).get("containerRuntimeVersion", "").startswith(HOLLOW_RUNTIME):
         raise errors.service_unavailable(
-            f"node {node['metadata']['name']} is hollow: it has no kubelet that could be asked"
+            f"node {node['metadata']['name']} is hollow: it is only simulated, so it has no containers, logs or shell"
         )
     port = ((status.get("daemonEndpoints") or {}).get("kubeletEndpoint") or {}).get("Port") or KUBELET_PORT
     listed: list[Obj] = status.get("addresses") or []
