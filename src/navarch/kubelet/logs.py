@@ -36,8 +36,8 @@ class LogOptions:
     """Only `stdout` or `stderr`."""
 
 
-def shown(line: bytes, options: LogOptions) -> bytes | None:
-    """A CRI line as the reader wants it; None where it is left out."""
+def shown(line: bytes, options: LogOptions, begins: bool) -> bytes | None:
+    """A CRI line as the reader wants it; None where it is left out. Only the part that `begins` a line gets its time."""
     time, _, rest = line.partition(b" ")
     stream, _, rest = rest.partition(b" ")
     tag, _, text = rest.partition(b" ")
@@ -47,7 +47,7 @@ def shown(line: bytes, options: LogOptions) -> bytes | None:
         return None
     if tag.partition(b":")[0] == b"P":
         text = text.removesuffix(b"\n")
-    return time + b" " + text if options.timestamps else text
+    return time + b" " + text if options.timestamps and begins else text
 
 
 def _moment(text: str) -> str:
@@ -89,7 +89,7 @@ async def read(path: Path, options: LogOptions, ended: Callable[[], bool]) -> As
     """The log's text in pieces. With `follow` it goes on until `ended()` and everything is read. Raises FileNotFoundError."""
     file = open(path, "rb")  # noqa: SIM115 - closed below, and replaced when the log is rotated
     left = options.limit if options.limit is not None else -1
-    pending, newer = b"", None
+    pending, newer, begins = b"", None, True
     try:
         file.seek(start_of_tail(file, options.tail) if options.tail is not None else 0)
         while left:
@@ -107,7 +107,12 @@ async def read(path: Path, options: LogOptions, ended: Callable[[], bool]) -> As
                 await asyncio.sleep(FOLLOW_SECONDS)
                 continue
             *lines, pending = (pending + block).split(b"\n")
-            piece = b"".join(text for line in lines if (text := shown(line + b"\n", options)) is not None)
+            texts: list[bytes] = []
+            for line in lines:
+                if text := shown(line + b"\n", options, begins):
+                    texts.append(text)
+                    begins = text.endswith(b"\n")
+            piece = b"".join(texts)
             if left > 0:
                 piece = piece[:left]
                 left -= len(piece)

@@ -35,6 +35,7 @@ async def text(path: Path, ended: Callable[[], bool] = lambda: True, **options: 
         ({"tail": 100}, b"one\ntwo\nthree\n"),
         ({"since": "2026-01-01T00:00:02.5Z"}, b"two\nthree\n"),
         ({"since": "2026-01-01T01:00:03+01:00"}, b"three\n"),
+        ({"timestamps": True, "tail": 2}, b"2026-01-01T00:00:03Z three\n"),
         ({"limit": 5}, b"one\nt"),
         ({"stream": "stderr"}, b"two\n"),
         ({"timestamps": True, "tail": 4, "stream": "stderr"}, b"2026-01-01T00:00:02.5Z two\n"),
