@@ -30,6 +30,10 @@ class _Change:
     words: list[str] = field(default_factory=list)
     cost: float = 0.0
     """Rough, to compare: each change of kind counts 1, a smaller request the share that is given up."""
+    lowers: bool = False
+    """Whether the pod would get less."""
+    repairs: bool = False
+    """Whether it undoes something that has happened to the node."""
 
 
 def smallest_change(cycle: Cycle, pod: PodInfo) -> str:
@@ -40,14 +44,14 @@ def smallest_change(cycle: Cycle, pod: PodInfo) -> str:
             against.setdefault(name, []).append((plugin, reason))
         elif reason.startswith("fits"):
             return ""
-    best: _Change | None = None
-    for name in sorted(against, key=lambda n: (len(against[n]), n))[:MAX_NODES]:
-        change = _for_node(cycle, pod, name, {plugin for plugin, _ in against[name]})
-        if change is not None and (best is None or change.cost < best.cost):
-            best = change
-    if best is None:
-        return ""
-    return f"it would fit on node {best.node['metadata']['name']} if {' and '.join(best.words)}"
+    names = sorted(against, key=lambda n: (len(against[n]), all(p == "NodeResourcesFit" for p, _ in against[n]), n))
+    tried = (_for_node(cycle, pod, name, {plugin for plugin, _ in against[name]}) for name in names[:MAX_NODES])
+    changes = sorted(filter(None, tried), key=lambda change: change.cost)
+    told = changes[:1]
+    if told and told[0].lowers:  # the others are often full only because one node is out of use
+        told = [*[change for change in changes if change.repairs and not change.lowers][:1], *told]
+    said = "; or ".join(f"on node {each.node['metadata']['name']} if {' and '.join(each.words)}" for each in told)
+    return said and f"it would fit {said}"
 
 
 def _for_node(cycle: Cycle, pod: PodInfo, name: str, plugins: set[str]) -> _Change | None:
@@ -92,6 +96,7 @@ def _resources(cycle: Cycle, slot: int, change: _Change) -> bool:
         change.words.append(
             f"it requested {_shown(resource, left)} of {resource} instead of {_shown(resource, wanted)}"
         )
+        change.lowers = True
         change.cost += (wanted - left) / wanted
     return True
 
@@ -119,6 +124,11 @@ def _shown(resource: str, value: int) -> str:
     return str(value)
 
 
+def _is_given(key: str) -> bool:
+    """Whether a label or a taint says what a node is, such as its zone or its role. Nobody should change that for a pod."""
+    return key.partition("/")[0].endswith("kubernetes.io")
+
+
 def _taints(cycle: Cycle, slot: int, change: _Change) -> bool:
     tolerations = change.pod["spec"].setdefault("tolerations", None) or []
     for taint in change.node.get("spec", {}).get("taints") or ():
@@ -126,7 +136,17 @@ def _taints(cycle: Cycle, slot: int, change: _Change) -> bool:
             continue
         value = f"={taint['value']}" if taint.get("value") else ""
         tolerations = [*tolerations, {"key": taint["key"], "operator": "Exists", "effect": taint["effect"]}]
-        change.words.append(f"it tolerated the taint {taint['key']}{value}:{taint['effect']}")
+        name, named = change.node["metadata"]["name"], f"{taint['key']}{value}:{taint['effect']}"
+        if taint["key"].startswith("node.kubernetes.io/"):
+            change.words.append(f"the node were well, and so lost the taint {named} (navarch why node/{name})")
+            change.repairs = True
+        elif _is_given(taint["key"]):
+            change.words.append(f"it tolerated the taint {named}")
+        else:
+            change.words.append(
+                f"it tolerated the taint {named}, or that were gone (kubectl taint node {name} {named}-)"
+            )
+            change.repairs = True
         change.cost += 1
     change.pod["spec"]["tolerations"] = tolerations
     return True
@@ -134,6 +154,9 @@ def _taints(cycle: Cycle, slot: int, change: _Change) -> bool:
 
 def _cordon(cycle: Cycle, slot: int, change: _Change) -> bool:
     change.node["spec"].pop("unschedulable", None)
+    taints: list[Obj] = change.node["spec"].get("taints") or []
+    change.node["spec"]["taints"] = [each for each in taints if each["key"] != "node.kubernetes.io/unschedulable"]
+    change.repairs = True
     change.words.append(f"the node were uncordoned (kubectl uncordon {change.node['metadata']['name']})")
     change.cost += 1
     return True
@@ -146,8 +169,14 @@ def _labels(cycle: Cycle, slot: int, change: _Change) -> bool:
     labels = change.node["metadata"].setdefault("labels", {})
     missing = {key: value for key, value in selector.items() if labels.get(key) != value}
     for key, value in missing.items():
-        by_name = key == HOSTNAME  # nobody gives a node the name of another
-        change.words.append(f"it did not ask for node {value}" if by_name else f"the node had the label {key}={value}")
+        words = f"the node had the label {key}={value}"
+        if key == HOSTNAME:  # nobody gives a node the name of another
+            words = f"it did not ask for node {value}"
+        elif key in labels and not _is_given(key):
+            command = f"kubectl label node {change.node['metadata']['name']} {key}={value} --overwrite"
+            words += f" instead of {key}={labels[key]} ({command})"
+        change.words.append(words)
+        change.repairs |= not _is_given(key)
         change.cost += 1
     labels.update(missing)
     required = ((spec.get("affinity") or {}).get("nodeAffinity") or {}).get(

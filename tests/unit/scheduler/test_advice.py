@@ -12,6 +12,9 @@ from navarch.scheduler.cycle.cycle import Cycle
 from navarch.scheduler.state.pod_info import PodInfo
 
 TAINT = {"key": "dedicated", "value": "db", "effect": "NoSchedule"}
+TOLERATED = (
+    "it tolerated the taint dedicated=db:NoSchedule, or that were gone (kubectl taint node a dedicated=db:NoSchedule-)"
+)
 
 
 def full(**spec: Any) -> Cycle:
@@ -24,7 +27,7 @@ def full(**spec: Any) -> Cycle:
     ("on", "asking", "said"),
     [
         (full(), pod(cpu="2"), "it requested 1 of cpu instead of 2"),
-        (full(taints=[TAINT]), pod(), "it tolerated the taint dedicated=db:NoSchedule"),
+        (full(taints=[TAINT]), pod(), TOLERATED),
         (full(unschedulable=True), pod(), "the node were uncordoned (kubectl uncordon a)"),
         (full(), pod(nodeSelector={"disk": "ssd"}), "the node had the label disk=ssd"),
         (full(), pod(nodeSelector={"kubernetes.io/hostname": "b"}), "it did not ask for node b"),
@@ -32,7 +35,7 @@ def full(**spec: Any) -> Cycle:
         (
             full(taints=[TAINT]),
             pod(cpu="1500m"),
-            "it requested 1 of cpu instead of 1500m and it tolerated the taint dedicated=db:NoSchedule",
+            f"it requested 1 of cpu instead of 1500m and {TOLERATED}",
         ),
     ],
 )
@@ -45,6 +48,37 @@ def test_what_would_have_to_differ(on: Cycle, asking: PodInfo, said: str) -> Non
 def test_the_node_that_needs_least_is_named() -> None:
     on = cycle(node("a", cpu="1", taints=[TAINT]), node("b", cpu="7"), node("c", cpu="2"))
     assert smallest_change(on, pod(cpu="8")) == "it would fit on node b if it requested 7 of cpu instead of 8"
+
+
+def kept_off(key: str) -> list[dict[str, str]]:
+    return [{"key": key, "effect": "NoSchedule"}]
+
+
+@pytest.mark.parametrize(
+    ("spoiled", "first"),
+    [
+        (
+            {"unschedulable": True, "taints": kept_off("node.kubernetes.io/unschedulable")},
+            "the node were uncordoned (kubectl uncordon a)",
+        ),
+        ({"taints": [TAINT]}, TOLERATED),
+        (
+            {"taints": kept_off("node.kubernetes.io/not-ready")},
+            "the node were well, and so lost the taint node.kubernetes.io/not-ready:NoSchedule (navarch why node/a)",
+        ),
+        (
+            {"labels": {"disk": "sdd"}},
+            "the node had the label disk=ssd instead of disk=sdd (kubectl label node a disk=ssd --overwrite)",
+        ),
+        ({"taints": kept_off("node-role.kubernetes.io/control-plane")}, ""),
+    ],
+)
+def test_a_node_that_is_out_of_use_comes_before_smaller_requests(spoiled: dict[str, Any], first: str) -> None:
+    spec: dict[str, Any] = {"labels": {"disk": "ssd"}, **spoiled}
+    on = cycle(node("a", cpu="4", **spec), node("b", cpu="1", labels={"disk": "ssd"}))
+    repair = first and f"on node a if {first}; or "
+    said = smallest_change(on, pod(cpu="2", nodeSelector={"disk": "ssd"}))
+    assert said == f"it would fit {repair}on node b if it requested 1 of cpu instead of 2"
 
 
 def test_a_larger_skew() -> None:
