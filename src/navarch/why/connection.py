@@ -12,7 +12,7 @@ from navarch.client.resources import NAMESPACES, NODES, PODS, SERVICE_CIDRS, SER
 from navarch.controllers.endpoints.backends import target_port
 from navarch.machinery.names import ip_family
 from navarch.machinery.types import Obj, key_of
-from navarch.proxy.services import is_ours
+from navarch.proxy.services import Kind, is_ours
 from navarch.why import engine, names, policy
 from navarch.why.engine import Facts, Fetch, Finding, Unknown
 from navarch.why.trace import MAX_DESTINATIONS, Destination, Target, Trace
@@ -118,6 +118,9 @@ def _service(trace: Trace) -> Iterator[Finding]:
     elif found.source_ranges and not _within(trace.source_for(found.front.address), found.source_ranges):
         remedy = "use the Service's name, or add the pod's range to spec.loadBalancerSourceRanges"
         yield Finding("failed", f"the load balancer of {name} lets in only {some(found.source_ranges)}", remedy)
+    elif found.kind is Kind.NODE_PORT and (at := trace.node_port_ranges()) and not _within(trace.addresses[0], at):
+        remedy = "use such an address, or change nodePortAddresses: kubectl edit configmap/kube-proxy -n kube-system"
+        yield Finding("failed", f"node ports are open only at {some(at)}, and not at {trace.addresses[0]}", remedy)
     else:
         yield Finding("ok", f"{name} has port {port}")
 

@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping, Sequence
 
+from navarch.api.objects import labels_of
 from navarch.client.resources import NODES
 from navarch.controllers.daemonset.placement import fit_of
 from navarch.machinery.trees import get
-from navarch.machinery.types import key_of
+from navarch.machinery.types import Obj, key_of
 from navarch.why import workloads
 from navarch.why.engine import Finding
 from navarch.why.subject import Checks, Subject
@@ -34,12 +35,22 @@ def _nodes(subject: Subject) -> Iterator[Finding]:
     elif tainted:
         said = f"{subject} runs nowhere: it does not tolerate the taints of {some(tainted)}"
         yield Finding("failed", said, subject.kubectl("edit", " # tolerations"))
+    elif nodes and (platform := _absent_platform(fit.selector, nodes)):
+        yield Finding("ok", f"{subject} is for nodes with {platform}, and there are none")
     elif nodes and labels and fit.terms is None:
         remedy = f"kubectl label node NODE {labels.replace(',', ' ')}"
-        yield Finding("failed", f"{subject} runs nowhere: no node has the labels {labels}", remedy)
+        yield Finding("waiting", f"{subject} runs nowhere: no node has the labels {labels}", remedy)
     else:
         why = "no node is one that its template asks for" if nodes else "there are no nodes"
         yield Finding("failed", f"{subject} runs nowhere: {why}", "kubectl get nodes --show-labels")
+
+
+def _absent_platform(selector: Mapping[str, str], nodes: Sequence[Obj]) -> str:
+    """Charts bring a DaemonSet for each system, such as Windows, whether the cluster has it or not."""
+    for key in ("kubernetes.io/os", "kubernetes.io/arch"):
+        if key in selector and all(labels_of(node).get(key) != selector[key] for node in nodes):
+            return f"{key}={selector[key]}"
+    return ""
 
 
 def _replicas(subject: Subject) -> Iterator[Finding]:

@@ -3,14 +3,25 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from contextlib import suppress
 
 from navarch.api.objects import condition_of, is_active, labels_of, selects
 from navarch.client.resources import DISRUPTION_BUDGETS
 from navarch.machinery.types import key_of
 from navarch.why import workloads
-from navarch.why.engine import Finding
+from navarch.why.engine import Finding, Unknown
+from navarch.why.operators import well_owner
+from navarch.why.selection import templates
 from navarch.why.subject import Checks, Subject, brief
 from navarch.why.words import counted
+
+
+def _rests(budget: Subject) -> bool:
+    """Whether its pods are those of a workload that is scaled to 0."""
+    with suppress(Unknown):
+        resting = (labels for _, each, labels in templates(budget) if each["spec"].get("replicas") == 0)
+        return any(selects(budget.spec["selector"], labels) for labels in resting)
+    return False
 
 
 def _pods(budget: Subject) -> Iterator[Finding]:
@@ -20,7 +31,10 @@ def _pods(budget: Subject) -> Iterator[Finding]:
     elif not (pods := workloads.selected(budget)):
         labels = workloads.selector_text(selector)
         said = f"{who} protects nothing: " + (f"no pod has the labels {labels}" if labels else "there are no pods")
-        yield Finding("failed", said, f"kubectl get pods -n {budget.namespace} --show-labels")
+        if _rests(budget) or well_owner(budget):
+            yield Finding("ok", f"{who} has no pods to protect at present")
+        else:
+            yield Finding("failed", said, f"kubectl get pods -n {budget.namespace} --show-labels")
     else:
         for other in budget.facts.list(DISRUPTION_BUDGETS, budget.namespace):
             names = sorted((budget.name, key_of(other).name))
@@ -40,6 +54,8 @@ def _evictions(budget: Subject) -> Iterator[Finding]:
         yield Finding("waiting", f"{who} is on its way: its pods are not counted yet", budget.kubectl("get", "--watch"))
     elif allowed := status.get("disruptionsAllowed"):
         yield Finding("ok", f"{who} allows {counted(allowed, 'eviction')} now")
+    elif expected and (owner := well_owner(budget)):
+        yield Finding("ok", f"{who} lets no pod be evicted, as {owner} wants it: a drain waits for its operator")
     elif expected and status.get("desiredHealthy", 0) >= expected:
         field = "minAvailable" if "minAvailable" in budget.spec else "maxUnavailable"
         said = f"{who} lets no pod be evicted, so a drain never ends: its {field} is {budget.spec.get(field)}"

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+import re
+from collections.abc import Callable, Iterable, Iterator
 from typing import Any
 
 from navarch.api.objects import time_of
@@ -12,12 +13,23 @@ from navarch.machinery.types import Obj
 from navarch.why.engine import Finding
 from navarch.why.subject import Checks, Subject, brief, last_seen
 
-GOOD = ("Ready", "Available", "Healthy", "Established", "Accepted", "Programmed", "Synced", "Succeeded", "ResolvedRefs")
-"""The ends of the types of conditions that should be true."""
-BAD = ("Failed", "Failure", "Degraded", "Stalled", "Error", "Denied", "Unavailable", "NotReady", "Pressure")
-"""The ends of the types of conditions that should be false."""
-UNDER_WAY = ("Pending", "Progressing", "InProgress", "Reconciling", "Creating", "Provisioning", "Initializing")
-"""Reasons and phases by which controllers say that they are at work."""
+GOOD = re.compile(
+    "(Ready|Available|Healthy|Established|Accepted|Programmed|Synced|Succeeded|ResolvedRefs|Reconciled|ReconcileSuccess)$"
+)
+"""The types of conditions that should be true."""
+BAD = re.compile(
+    "(Failed|Failure|Degraded|Stalled|Error|ErrorOccurred|Denied|Unavailable|Unhealthy|Not(Ready|Available|Healthy)|Pressure)$"
+)
+"""The types of conditions that should be false."""
+DENIAL = re.compile("Not?[A-Z]")
+"""Begins a type that turns a bad word round, as NoError does."""
+WAITS = (
+    *("pending", "progressing", "inprogress", "reconciling", "creating", "provisioning", "initializing"),
+    *("paused", "suspended", "dependencynotready"),
+)
+"""Reasons and phases by which controllers say that they are at work, or wait."""
+BROKEN = ("failed", "partiallyfailed", "error", "degraded")
+SOUND = ("healthy", "ready", "running", "active", "succeeded", "completed")
 COLLECTORS = ("foregroundDeletion", "orphan")
 PATIENCE_SECONDS = 30
 """A deletion that is overdue by more than this is stuck."""
@@ -45,33 +57,53 @@ def deletion(subject: Subject) -> Iterator[Finding]:
         yield Finding("failed", reason, subject.kubectl("patch", f"--type=json -p '{patch}'"), details)
 
 
+def _held_by(subject: Subject) -> str:
+    """Returns the field by which somebody has told the object's controller to leave it alone."""
+    return next((key for key in ("suspend", "paused") if get(subject.obj, "spec", key) is True), "")
+
+
+def _held(subject: Subject) -> Iterator[Finding]:
+    if key := _held_by(subject):
+        remedy = subject.kubectl("patch", f"""--type=merge -p '{{"spec":{{"{key}":false}}}}'""")
+        yield Finding("waiting", f"{subject} is {'paused' if key == 'paused' else 'suspended'}", remedy)
+
+
 def conditions(subject: Subject) -> Iterator[Finding]:
     """Judges conditions by the conventions for their names. A custom resource may have anything in their place."""
     listed: Any = get(subject.obj, "status", "conditions")
     known: list[Obj] = [each for each in listed if isinstance(each, dict)] if isinstance(listed, list) else []
+    ready = any((each.get("type"), each.get("status")) == ("Ready", "True") for each in known)
+    at_work = str(get(subject.obj, "status", "phase")).lower() in WAITS
     # `Ready` sums up the others, which say more.
     for condition in sorted(known, key=lambda each: each.get("type") == "Ready"):
         kind, status = str(condition.get("type")), str(condition.get("status"))
         because = "".join(f": {brief(condition[key])}" for key in ("reason", "message") if condition.get(key))
-        if kind.endswith(BAD):
-            if status == "True":
+        if bad := BAD.search(kind):
+            # Argo CD's conditions have no status: they are there while they hold.
+            if str(condition.get("status", True)) == "True" and not (bad.start() and DENIAL.match(kind)):
                 yield Finding("failed", f"{subject} reports {kind}{because}", subject.kubectl("describe"))
-        elif kind.endswith(GOOD):
-            if status == "True":
-                yield Finding("ok", f"{subject} is {kind}")
-            elif status == "Unknown" or condition.get("reason") in UNDER_WAY:
-                yield Finding("waiting", f"{subject} is not {kind} yet{because}", subject.kubectl("get", "--watch"))
-            else:
-                yield Finding("failed", f"{subject} is not {kind}{because}", subject.kubectl("describe"))
+        elif not GOOD.search(kind) or (ready and status == "Unknown"):
+            continue
+        elif status == "True":
+            yield Finding("ok", f"{subject} is {kind}")
+        elif status == "Unknown" or at_work or str(condition.get("reason")).lower() in WAITS:
+            yield Finding("waiting", f"{subject} is not {kind} yet{because}", subject.kubectl("get", "--watch"))
+        else:
+            yield Finding("failed", f"{subject} is not {kind}{because}", subject.kubectl("describe"))
 
 
 def _phase(subject: Subject) -> Iterator[Finding]:
-    phase, message = (get(subject.obj, "status", key) for key in ("phase", "message"))
-    reason = f"{subject} is in phase {brief(phase)}" + (f": {brief(message)}" if message else "")
-    if phase in ("Failed", "Error"):
-        yield Finding("failed", reason, subject.kubectl("describe"))
-    elif phase in UNDER_WAY:
-        yield Finding("waiting", reason, subject.kubectl("get", "--watch"))
+    """Judges the one word in which a status sums itself up: its phase, or its health as Argo CD has it."""
+    status = subject.obj.get("status")
+    for words, place, key in (("is in phase", status, "phase"), ("is", get(status, "health"), "status")):
+        word, message = brief(get(place, key)), brief(get(place, "message") or get(place, "error"))
+        reason = f"{subject} {words} {word}" + (f": {message}" if message else "")
+        if word.lower() in BROKEN:
+            yield Finding("failed", reason, subject.kubectl("describe"))
+        elif word.lower() in WAITS:
+            yield Finding("waiting", reason, subject.kubectl("get", "--watch"))
+        elif word.lower() in SOUND:
+            yield Finding("ok", reason)
 
 
 def _generation(subject: Subject) -> Iterator[Finding]:
@@ -82,22 +114,28 @@ def _generation(subject: Subject) -> Iterator[Finding]:
 
 
 def events(subject: Subject) -> Iterator[Finding]:
-    """Finds the last warning, if it is recent. It is no failure where the object's conditions say that it is well."""
+    """Finds the last warning, if it is recent. It is no failure where the object's status says that it is well."""
     recent = [each for each in subject.warnings() if subject.now - time_of(last_seen(each)) <= RECENT_SECONDS]
     if not recent:
         return
     reason = f"{subject} has a warning: {brief(recent[0].get('reason'))}: {brief(recent[0].get('message'))}"
     when = [f"last seen {age(last_seen(recent[0]), subject.now)} ago"]
-    if {each.result for each in conditions(subject)} == {"ok"}:
+    if {each.result for each in (*conditions(subject), *_phase(subject))} == {"ok"}:
         yield Finding("ok", reason, details=when)
     else:
         yield Finding("failed", reason, subject.kubectl("describe"), when)
 
 
+def _unless_held(check: Callable[[Subject], Iterator[Finding]]) -> Callable[[Subject], Iterable[Finding]]:
+    """Passes a check over for an object that is held, whose status is from before that."""
+    return lambda subject: () if _held_by(subject) else check(subject)
+
+
 CHECKS: Checks = {
     "deletion": deletion,
-    "conditions": conditions,
-    "phase": _phase,
-    "generation": _generation,
-    "events": events,
+    "held": _held,
+    "conditions": _unless_held(conditions),
+    "phase": _unless_held(_phase),
+    "generation": _unless_held(_generation),
+    "events": _unless_held(events),
 }

@@ -16,6 +16,7 @@ from navarch.why.engine import Fetch, Unknown
 from navarch.why.explain import Inquiry
 from navarch.why.explanation import Explanation
 from navarch.why.kinds import KINDS
+from navarch.why.subject import is_custom
 from navarch.why.words import counted, some
 
 MOST_OBJECTS = 5000
@@ -73,15 +74,20 @@ def survey(namespace: str, fetch: Fetch, now: float) -> Overview:
             unseen[f"{resource.plural} after the first {MOST_OBJECTS}"] = None
     troubles: dict[tuple[str, str], Trouble] = {}
     for family in _families(listed):
+        told = False
         for resource, obj in family:
+            if told and resource not in KINDS:
+                continue
             name = f"{obj['kind'].lower()}/{key_of(obj).name}"
             name += f" in {key_of(obj).namespace}" if resource.namespaced and not namespace else ""
             found = Explanation(name, inquiry.findings_of(resource, obj))
             if not found.well:
                 trouble = Trouble(found.result, found.cause, found.remedy, [])
                 troubles.setdefault((found.cause, found.remedy), trouble).objects.append(name)
-                break
-            if any(each.result == "unknown" for each in found.findings):
+                if resource in KINDS:
+                    break
+                told = True  # a custom resource only says that it is not well, and what it owns may say why
+            elif any(each.result == "unknown" for each in found.findings):
                 unseen[f"all about {name}"] = None
     where = f"in namespace {namespace}" if namespace else "in the cluster"
     return Overview(where, len(listed), sorted(troubles.values(), key=lambda each: each.result), list(unseen))
@@ -91,8 +97,7 @@ def _resources(fetch: Fetch, namespaced_only: bool) -> list[Resource]:
     found: dict[tuple[str, str], Resource] = {}
     for served in discover(fetch):
         resource = served.resource
-        custom = "." in resource.group and not resource.group.endswith(".k8s.io")
-        if resource in KINDS or (custom and (resource.group, resource.plural) not in found):
+        if resource in KINDS or (is_custom(resource) and (resource.group, resource.plural) not in found):
             found[resource.group, resource.plural] = resource
     return [each for each in found.values() if each.namespaced or not namespaced_only]
 

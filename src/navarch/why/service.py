@@ -19,7 +19,7 @@ from navarch.why.connection import sockets_of
 from navarch.why.engine import Finding, Unknown
 from navarch.why.explanation import first_cause
 from navarch.why.mending import label_list, via
-from navarch.why.selection import declared_ports, why_no_pod
+from navarch.why.selection import declared_ports, idle, why_no_pod
 from navarch.why.subject import Checks, Subject, brief
 from navarch.why.words import some
 
@@ -28,8 +28,11 @@ OWN_SLICES = {"endpointslice.kubernetes.io/managed-by": "endpointslice-controlle
 
 
 def behind(subject: Subject, service: Obj) -> Finding | None:
-    """Returns why a Service that the subject sends to does not answer. Its load balancer is not on that way."""
-    found = first_cause(each for each in subject.findings_of(SERVICES, service) if each.check != "load-balancer")
+    """Returns why a Service that the subject sends to does not answer. Its load balancer is not on that way.
+
+    To be idle is no fault of a Service, but it is one to send there."""
+    findings = [each for each in subject.findings_of(SERVICES, service) if each.check != "load-balancer"]
+    found = first_cause(each._replace(result="failed") if each.check == "idle" else each for each in findings)
     return found and via(found, f"{subject} sends to Service {key_of(service).name}")
 
 
@@ -92,12 +95,32 @@ def _alias(subject: Subject) -> Finding:
     return Finding("ok", says, details=["whether that answers cannot be seen from here"])
 
 
+def _idleness(subject: Subject) -> Finding | None:
+    with suppress(Unknown):  # the check of pods says so
+        if not (_is_alias(subject) or any(map(is_active, _selected(subject))) or _has_given_endpoints(subject)):
+            return _without_pods(subject)
+    return None
+
+
+def _without_pods(subject: Subject) -> Finding | None:
+    if subject.spec.get("selector"):
+        return idle(subject)
+    if not subject.spec.get("ports"):  # as Patroni has one, so that the Endpoints with its settings stay
+        return Finding("ok", f"{subject} has neither a selector nor ports: it only holds its name")
+    return None
+
+
+def _idle(subject: Subject) -> Iterator[Finding]:
+    if found := _idleness(subject):
+        yield found
+
+
 def _pods(subject: Subject) -> Iterator[Finding]:
     if _is_alias(subject) or not subject.spec.get("selector"):
         return
     pods, serving = [pod for pod in _selected(subject) if is_active(pod)], _serving(subject)
     if not pods:
-        if not _has_given_endpoints(subject):
+        if not _has_given_endpoints(subject) and not _idleness(subject):
             yield why_no_pod(subject, _selected(subject))
     elif serving:
         others = [key_of(pod).name for pod in pods if not is_ready(pod)]
@@ -197,7 +220,7 @@ def _declared(subject: Subject, index: int, pods: Sequence[Obj]) -> Finding:
 
 
 def _endpoints(subject: Subject) -> Iterator[Finding]:
-    if _is_alias(subject):
+    if _is_alias(subject) or (not subject.spec.get("selector") and _idleness(subject)):
         return
     ready = [end.address for each in _slices(subject) for end in endpoints(each) if end.ready]
     if not subject.spec.get("selector") and (found := _without_selector(subject, bool(ready))):
@@ -275,6 +298,7 @@ def _load_balancer(subject: Subject) -> Iterator[Finding]:
 
 CHECKS: Checks = {
     "type": _type,
+    "idle": _idle,
     "pods": _pods,
     "ports": _ports,
     "endpoints": _endpoints,

@@ -6,6 +6,8 @@ import shlex
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 
+import orjson
+
 from navarch.api.objects import is_deleting, is_ready, uid_of
 from navarch.client.interface import Resource
 from navarch.client.resources import EVENTS, PODS
@@ -54,7 +56,8 @@ class Subject:
     def kubectl(self, verb: str, more: str = "") -> str:
         """Returns a command for the object: `kubectl describe deployment/web -n shop`."""
         where = f" -n {self.namespace}" if self.namespace else ""
-        return f"kubectl {verb} {self.obj['kind'].lower()}/{shlex.quote(self.name)}{where} {more}".rstrip()
+        kind = self.obj["kind"].lower() + (f".{self.resource.group}" if is_custom(self.resource) else "")
+        return f"kubectl {verb} {kind}/{shlex.quote(self.name)}{where} {more}".rstrip()
 
     def follow(self, resource: Resource, obj: Obj) -> Finding | None:
         """Returns the first cause of another object, to be yielded as it is; None where that is well."""
@@ -73,6 +76,11 @@ class Subject:
 
 
 Checks = Mapping[str, Callable[[Subject], Iterable[Finding]]]
+
+
+def is_custom(resource: Resource) -> bool:
+    """Whether a kind is not Kubernetes' own. Others may have its name: many operators have a Cluster, and Knative a Service."""
+    return "." in resource.group and not resource.group.endswith(".k8s.io")
 
 
 def _restarts(pod: Obj) -> bool:
@@ -96,5 +104,6 @@ def last_seen(event: Obj) -> str:
 
 def brief(message: object) -> str:
     """Makes somebody else's message fit into a sentence: one line, of bounded length, without its full stop."""
-    text = " ".join(str(message or "").split()).removesuffix(".")
+    written = orjson.dumps(message).decode() if message and isinstance(message, dict | list | bool) else message
+    text = " ".join(str(written or "").split()).removesuffix(".")
     return text if len(text) <= MOST_WORDS else f"{text[:MOST_WORDS]} ..."

@@ -10,9 +10,10 @@ from typing import Literal, NamedTuple
 from urllib.parse import urlsplit
 
 from navarch.api.objects import labels_of, node_addresses, pod_ips
+from navarch.api.settings import kube_proxy
 from navarch.api.well_known import ZONE
 from navarch.client import backends
-from navarch.client.resources import EVENTS, NODES, PODS, SERVICES
+from navarch.client.resources import CONFIG_MAPS, EVENTS, NODES, PODS, SERVICES
 from navarch.dns import wire
 from navarch.machinery.names import ip_family
 from navarch.machinery.types import Obj, key_of
@@ -145,6 +146,17 @@ class Trace:
 
     def _node_at(self, address: str) -> str:
         return next((key_of(node).name for node in self.facts.list(NODES) if address in node_addresses(node)), "")
+
+    def node_port_ranges(self) -> Sequence[str]:
+        """Returns where the dialled node has its node ports, in the dialled family; nothing where that is everywhere."""
+        address, ranges = self.addresses[0], ()
+        with suppress(Unknown, ValueError):  # few may read the settings
+            settings = self.facts.get(CONFIG_MAPS, kube_proxy.KEY.name, kube_proxy.KEY.namespace)
+            ranges = kube_proxy.read(settings).node_port_addresses
+        if ranges == (kube_proxy.PRIMARY,):
+            own = node_addresses(self.facts.get(NODES, self._node_at(address)) or {})
+            return [each for each in own if ip_family(each) == ip_family(address)][:1]
+        return [each for each in ranges if (":" in each) == (":" in address)]
 
     def masqueraded(self, end: Destination) -> str:
         """Returns the node's address that a destination's policies see in place of the source's; empty where they see that."""

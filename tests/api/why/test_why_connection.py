@@ -11,6 +11,7 @@ import pytest
 from click.testing import CliRunner
 from tests.support.objects import pod
 
+from navarch.api.settings import kube_proxy
 from navarch.cli.why import command
 from navarch.netpol.definition import definition
 from navarch.testing import Cluster
@@ -200,6 +201,18 @@ def test_by_the_node_port_of_another_node_policies_see_that_node(shop: Cluster) 
     its, other = (shop.client.get("nodes", f"hollow-{n}")["status"]["addresses"][0]["address"] for n in (0, 1))
     assert "unknown port" in why(shop.kubeconfig, f"web {its}:30080")[-1]
     assert f"comes from the node {other}" in why(shop.kubeconfig, f"web {other}:30080")[-1]
+
+
+def test_a_node_port_is_only_at_the_addresses_that_the_proxy_is_given(shop: Cluster) -> None:
+    address = shop.client.get("nodes", "hollow-0")["status"]["addresses"][0]["address"]
+    settings = kube_proxy.config_map(["10.244.0.0/16"])
+    try:
+        for ranges, last in (("203.0.113.0/24", "only at 203.0.113.0/24"), ("primary", "unknown port")):
+            text = settings["data"][kube_proxy.FIELD].replace("0.0.0.0/0", ranges)
+            shop.client.apply({**settings, "data": {kube_proxy.FIELD: text}}, "kube-system")
+            assert last in why(shop.kubeconfig, f"web {address}:30080")[-1]
+    finally:
+        shop.client.delete("configmaps", "kube-proxy", "kube-system")
 
 
 def test_a_user_learns_only_what_they_may_read(shop: Cluster) -> None:

@@ -16,7 +16,7 @@
   steps: [*ships, *argo, status: [ship/argo, {conditions: [{type: Ready, status: "False", reason: Leak, message: water comes in}]}]]
   ask: ship/argo
   cause: "Ship argo is not Ready: Leak: water comes in."
-  remedy: kubectl describe ship/argo -n $ns
+  remedy: kubectl describe ship.example.com/argo -n $ns
 - name: who may not read events is not told of them
   steps: [*ships, *argo, event: [ship/argo, Mutiny, the crew is gone]]
   rights: [{apiGroups: [example.com], resources: [ships], verbs: [get]}]
@@ -46,7 +46,7 @@
     - status: [ship/argo, {conditions: [{type: Ready, status: "False"}, {type: SailsReady, status: "False", message: torn}]}]
   ask: ship/argo
   cause: 'Ship argo is not SailsReady: torn.'
-  remedy: kubectl describe ship/argo -n $ns
+  remedy: kubectl describe ship.example.com/argo -n $ns
 
 - name: a condition that should be false
   steps:
@@ -55,7 +55,7 @@
     - status: [ship/argo, {conditions: [{type: Degraded, status: "True", reason: OneMast}]}]
   ask: ship/argo
   cause: 'Ship argo reports Degraded: OneMast.'
-  remedy: kubectl describe ship/argo -n $ns
+  remedy: kubectl describe ship.example.com/argo -n $ns
 
 - name: conditions that are false, as they should be
   steps:
@@ -73,7 +73,7 @@
   ask: ship/argo
   result: waiting
   cause: 'Ship argo is not Ready yet: Creating.'
-  remedy: kubectl get ship/argo -n $ns --watch
+  remedy: kubectl get ship.example.com/argo -n $ns --watch
 
 - name: a condition that is unknown
   steps:
@@ -83,7 +83,7 @@
   ask: ship/argo
   result: waiting
   cause: Ship argo is not Ready yet.
-  remedy: kubectl get ship/argo -n $ns --watch
+  remedy: kubectl get ship.example.com/argo -n $ns --watch
 
 - name: a phase of failure
   steps:
@@ -92,7 +92,7 @@
     - status: [ship/argo, {phase: Failed, message: it sank}]
   ask: ship/argo
   cause: 'Ship argo is in phase Failed: it sank.'
-  remedy: kubectl describe ship/argo -n $ns
+  remedy: kubectl describe ship.example.com/argo -n $ns
 
 - name: a phase of waiting
   steps:
@@ -102,7 +102,7 @@
   ask: ship/argo
   result: waiting
   cause: Ship argo is in phase Pending.
-  remedy: kubectl get ship/argo -n $ns --watch
+  remedy: kubectl get ship.example.com/argo -n $ns --watch
 
 - name: a change that its controller has not seen
   steps:
@@ -113,7 +113,7 @@
   ask: ship/argo
   result: waiting
   cause: Ship argo was changed, and its controller has not caught up yet.
-  remedy: kubectl get ship/argo -n $ns --watch
+  remedy: kubectl get ship.example.com/argo -n $ns --watch
 
 - name: a warning
   steps:
@@ -122,7 +122,7 @@
     - event: [ship/argo, Mutiny, the crew is gone]
   ask: ship/argo
   cause: 'Ship argo has a warning: Mutiny: the crew is gone.'
-  remedy: kubectl describe ship/argo -n $ns
+  remedy: kubectl describe ship.example.com/argo -n $ns
 
 - name: an old warning
   steps:
@@ -167,3 +167,18 @@
   later: 300
   cause: ConfigMap kept was deleted, but stays until a controller removes its finalizer example.com/keep.
   remedy: kubectl patch configmap/kept -n $ns --type=json -p *finalizers/0*
+
+# Statuses in the forms that operators write.
+- {name: a message that is no text, steps: [*ships, *argo, status: [ship/argo, {conditions: [{type: Ready, status: "False", message: {leak: true}}]}]], ask: ship/argo,
+   cause: 'Ship argo is not Ready: {"leak":true}.', remedy: "*"}
+- {name: a bad word that is denied, steps: [*ships, *argo, status: [ship/argo, {conditions: [{type: NoError, status: "True"}, {type: NotReady, status: "False"}]}]], ask: ship/argo}
+- {name: what is ready need not know everything, steps: [*ships, *argo, status: [ship/argo, {conditions: [{type: Ready, status: "True"}, {type: CrewHealthy, status: Unknown}]}]], ask: ship/argo}
+- {name: an error without a status, steps: [*ships, *argo, status: [ship/argo, {conditions: [{type: ChartError, message: no such sea}]}]], ask: ship/argo,
+   cause: "Ship argo reports ChartError: no such sea.", remedy: "*"}
+- {name: a health in place of conditions, steps: [*ships, *argo, status: [ship/argo, {health: {status: Degraded}}]], ask: ship/argo, cause: Ship argo is Degraded., remedy: "*"}
+- {name: a warning of what is healthy now, steps: [*ships, *argo, status: [ship/argo, {health: {status: Healthy}}], event: [ship/argo, Mutiny, over]], ask: ship/argo, finds: [Mutiny]}
+- {name: a phase in small letters, steps: [*ships, *argo, status: [ship/argo, {phase: failed, error: it sank}]], ask: ship/argo, cause: "*failed: it sank.", remedy: "*"}
+- {name: a dependency is waited for, steps: [*ships, *argo, status: [ship/argo, {conditions: [{type: Ready, status: "False", reason: DependencyNotReady}]}]], ask: ship/argo,
+   result: waiting, cause: "*not Ready yet*", remedy: "*"}
+- {name: what is suspended has an old status, steps: [*ships, *argo, status: [ship/argo, {phase: Failed}], patch: [ship/argo, {spec: {suspend: true}}]], ask: ship/argo,
+   result: waiting, cause: Ship argo is suspended., remedy: "*", mends: {cause: "*Failed.", remedy: "*"}}

@@ -114,6 +114,13 @@
   ask: cronjob/web
   finds: ['its next Job is due at *-02-29T00:00:00Z']
 
+- name: a CronJob of which somebody has made a Job by hand
+  steps:
+    - make: cronjob/web
+    - event: [cronjob/web, UnexpectedJob, "Saw a job that the controller did not create or forgot: once"]
+  ask: cronjob/web
+  finds: ['all is well']
+
 - name: a CronJob in a time zone
   steps:
     - make: [cronjob/web, {spec: {timeZone: Asia/Tokyo}}]

@@ -161,6 +161,13 @@
   cause: 'Budget web protects nothing: no pod has the labels app=web.'
   remedy: kubectl get pods -n $ns --show-labels
 
+- name: a budget of a Deployment scaled to 0
+  steps:
+    - make: [deployment/web, {spec: {replicas: 0}}]
+    - apply: {<<: *budget, spec: {selector: *web, minAvailable: 1}}
+  ask: pdb/web
+  finds: ['no pods to protect']
+
 - name: a budget without a selector
   steps:
     - apply: {<<: *budget, spec: {minAvailable: 1}}

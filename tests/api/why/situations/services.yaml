@@ -20,13 +20,18 @@
 - {name: the pod with the Service's port is meant, steps: [make: pod/db, *http, service: [x, {selector: {app: frontend}, ports: [{port: 8080}]}]], ask: svc/x, cause: "*pod web has app=web.", remedy: "*app=web"}
 - {name: name and port together count for more than a likeness, steps: [make: pod/visitor, *http, service: [web, {selector: {app: store}, ports: [{port: 8080}]}]], ask: svc/web, cause: "*pod web has app=web.", remedy: "*app=web"}
 - {name: an unlike pod is not offered, steps: [make: pod/db, service: frontend], ask: svc/frontend, cause: "Service frontend selects app=frontend, which no pod has.", remedy: kubectl get pods -n $ns --show-labels}
+- {name: a pod that shares one label of three is not offered, steps: [make: [pod/db, {metadata: {labels: {app: db, tier: back, of: shop}}}], service: [x, {selector: {app: web, tier: front, of: shop}}]],
+   ask: svc/x, cause: "*which no pod has.", remedy: "*--show-labels"}
+- {name: another part that has its Service is not offered, steps: [make: [pod/db, {metadata: {labels: {app: db, of: shop}}}], service: db, service: [x, {selector: {app: web, of: shop}}]],
+   ask: svc/x, cause: "*which no pod has.", remedy: "*--show-labels"}
+- {name: a Service that only holds a name, steps: [service: [db, {selector: null, ports: null, clusterIP: None}]], ask: svc/db, finds: [only holds its name]}
 - {name: a namespace without pods, steps: [service: lonely], ask: svc/lonely, cause: "*namespace $ns has no pods.", remedy: start pods with the labels app=lonely}
 - {name: the pods are in another namespace, steps: [namespace: $ns-b, make: [pod/far, {metadata: {namespace: $ns-b}}], service: far], ask: svc/far, cause: "*the pods with app=far are in $ns-b.", remedy: make the Service in namespace $ns-b*}
 - {name: pods of other namespaces are not told to who may not see them, steps: [namespace: $ns-b, make: [pod/hid, {metadata: {namespace: $ns-b}}], service: hid], ask: svc/hid,
    rights: [{apiGroups: [""], resources: [services, pods], verbs: [get, list]}], cause: "*has no pods.", remedy: "*", hides: [$ns-b]}
-- {name: a Deployment scaled to nothing, steps: [make: [deployment/web, {spec: {replicas: 0}}], *svc], ask: svc/web, mends: true,
+- {name: a Deployment scaled to nothing, steps: [make: [deployment/web, {spec: {replicas: 0}}], *svc], ask: svc/web, mends: true, result: waiting,
    cause: "Service web has no pods, because Deployment web is scaled to 0.", remedy: kubectl scale deployment/web -n $ns --replicas=1}
-- {name: a StatefulSet scaled to nothing, steps: [make: [statefulset/web, {spec: {replicas: 0}}], *svc], ask: svc/web, cause: "*StatefulSet web is scaled to 0.", remedy: kubectl scale statefulset/web*}
+- {name: a StatefulSet scaled to nothing, steps: [make: [statefulset/web, {spec: {replicas: 0}}], *svc], ask: svc/web, result: waiting, cause: "*StatefulSet web is scaled to 0.", remedy: kubectl scale statefulset/web*}
 - {name: a Deployment that can make no pods, steps: [make: [deployment/web, {pod: {serviceAccountName: lost}}], *svc], ask: svc/web, cause: "*lost*", remedy: "*", finds: [selects the pods of Deployment web]}
 - {name: all pods have ended, steps: [*placed, status: [pod/web, {phase: Succeeded}], *svc], ask: svc/web, cause: All pods of Service web have ended., remedy: kubectl get pods -n $ns -l app=web}
 - {name: its pod has no image, steps: [*placed, *pull, *svc], ask: svc/web, cause: "*app:1*", remedy: "*", finds: [no pod of Service web is ready]}

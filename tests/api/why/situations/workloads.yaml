@@ -423,8 +423,15 @@
   steps:
     - make: [daemonset/web, {pod: {nodeSelector: {gpu: "yes"}}}]
   ask: daemonset/web
+  result: waiting
   cause: 'DaemonSet web runs nowhere: no node has the labels gpu=yes.'
   remedy: kubectl label node NODE gpu=yes
+
+- name: a DaemonSet for another system
+  steps:
+    - make: [daemonset/web, {pod: {nodeSelector: {kubernetes.io/os: windows}}}]
+  ask: daemonset/web
+  finds: ['is for nodes with kubernetes.io/os=windows']
 
 - name: a DaemonSet for a tainted node
   steps:
