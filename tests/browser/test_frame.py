@@ -4,14 +4,18 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Iterator
+from pathlib import Path
 
 import pytest
 from playwright.sync_api import Browser, Page, expect
 from tests.support.browser import HOSTILE, barriers, gateway_of, go, viewing
 from tests.support.custom import GROUP, definition, version, widget
 from tests.support.objects import pod
+from tests.support.restarts import Server
 from tests.support.shop import namespace
 
+from navarch.client.http import HttpClient
+from navarch.client.resources import NAMESPACES
 from navarch.machinery.types import Obj
 from navarch.testing import Cluster
 
@@ -146,6 +150,36 @@ def test_a_lost_connection_is_told_and_what_was_missed_is_caught_up(cluster: Clu
         cluster.ask(gateway.listen(port))
         expect(page.get_by_role("link", name="meanwhile")).to_be_visible()
         expect(page.get_by_text("Live", exact=True)).to_be_visible()
+
+
+def test_the_page_follows_an_api_server_that_is_killed_and_started_again(
+    cluster: Cluster, browser: Browser, tmp_path: Path
+) -> None:
+    server = Server(tmp_path)
+
+    async def make(name: str) -> None:
+        client = HttpClient.from_kubeconfig(server.kubeconfig)
+        try:
+            await client.create(NAMESPACES, namespace(name))
+        finally:
+            await client.close()
+
+    try:
+        cluster.ask(server.start())  # the cluster only lends its event loop
+        with (
+            gateway_of(cluster, server.kubeconfig) as gateway,
+            viewing(browser, gateway.url, "/list/namespaces") as page,
+        ):
+            expect(page.get_by_role("link", name="kube-public")).to_be_visible()
+            server.kill()
+            expect(page.get_by_text("The cluster does not answer")).to_be_visible()
+            cluster.ask(server.start())
+            for name in ("listed", "watched"):
+                cluster.ask(make(name))
+                expect(page.get_by_role("link", name=name)).to_be_visible()
+            expect(page.get_by_text("Live", exact=True)).to_be_visible()
+    finally:
+        server.kill()
 
 
 def test_a_tab_that_nobody_sees_watches_nothing(cluster: Cluster, visit: Visit) -> None:

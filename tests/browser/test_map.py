@@ -4,12 +4,16 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Iterator
+from functools import partial
 
 import pytest
-from playwright.sync_api import Page, expect
-from tests.support.browser import barriers
-from tests.support.shop import WELL, open_shop
+from playwright.sync_api import Browser, Page, expect
+from tests.support.browser import barriers, gateway_of, go, viewing
+from tests.support.objects import deployment
+from tests.support.shop import WELL, open_shop, service
+from tests.support.situations import workload
 
+from navarch.api.gateway.bundle import definitions
 from navarch.testing import Cluster
 
 Visit = Callable[..., Page]
@@ -83,3 +87,44 @@ def test_an_event_leads_to_its_object(cluster: Cluster, visit: Visit) -> None:
     page = visit(cluster, "/list/events?unwell=yes")
     page.get_by_role("rowheader", name="Insufficient cpu").first.get_by_role("link").click()
     expect(page).to_have_url(re.compile("#/object/pods/shop/reports-"))
+
+
+TWO_AT_ONCE = {"parallelism": 2}
+"""Such a Job is complete once a pod has succeeded and all have ended."""
+DOORS = """
+apiVersion: gateway.networking.k8s.io/v1
+kind: Gateway
+metadata: {name: public}
+spec: {gatewayClassName: none, listeners: [{name: http, port: 80, protocol: HTTP}]}
+---
+apiVersion: gateway.networking.k8s.io/v1
+kind: HTTPRoute
+metadata: {name: site}
+spec: {parentRefs: [{name: public}], hostnames: [site.example.com], rules: [{backendRefs: [{name: web, port: 80}]}]}
+"""
+
+
+def test_an_ingress_leads_to_its_services(cluster: Cluster, visit: Visit) -> None:
+    page = visit(cluster, "/object/ingresses.networking.k8s.io/shop/www")
+    expect(page.locator(".member")).to_contain_text(["Ingress www", "Service storefront"])
+
+
+def test_a_gateway_leads_to_its_pods_and_what_rests_or_is_over_is_no_trouble(browser: Browser) -> None:
+    with Cluster(nodes=1) as cluster, gateway_of(cluster) as gateway, viewing(browser, gateway.url, "/kinds") as page:
+        client = cluster.client
+        client.apply([each for each in definitions() if each["spec"]["names"]["kind"] in ("Gateway", "HTTPRoute")])
+        client.wait(lambda: client.apply(DOORS), 60)
+        client.apply([deployment("web", 2), service("web"), deployment("parked", 0), service("night", "parked")])
+        client.create(workload("job", "retried", {"pod": {"schedulerName": "none"}, "spec": TWO_AT_ONCE}))
+        attempts = partial(client.list, "pods", labels="job-name=retried")
+        client.wait(lambda: len(attempts()) == 2, 60)
+        for attempt, phase in zip(attempts(), ("Succeeded", "Failed"), strict=True):
+            client.patch("pods", attempt["metadata"]["name"], {"status": {"phase": phase}}, subresource="status")
+        client.wait(lambda: cluster.why("job/retried").well, 60)
+        go(page, "/")
+        page.get_by_role("button", name="2/2 pods of Gateway public").click()
+        expect(page.locator(".way.lit")).to_contain_text(["site.example.com", "web"])
+        expect(page.locator(".pod.failing")).to_have_count(1)
+        expect(page.locator(".troubles > li")).to_have_text([re.compile("public")])
+        go(page, "/object/httproutes.gateway.networking.k8s.io/default/site")
+        expect(page.locator(".member")).to_contain_text(["HTTPRoute site", "Service web"])

@@ -153,6 +153,36 @@ def test_yaml_is_checked_saved_and_undone_and_overwrites_nobody(cluster: Cluster
     assert not barriers(page)
 
 
+def test_mine_is_saved_over_theirs_only_when_asked(cluster: Cluster, visit: Visit) -> None:
+    cluster.client.create(made("ConfigMap", "motto", data={"text": "first"}))
+    page = visit(cluster, "/object/configmaps/default/motto?tab=yaml")
+    button(page, "Edit").click()
+    retype(page, "text: first", "text: mine")
+    cluster.client.patch("configmaps", "motto", {"data": {"text": "theirs"}})
+    button(page, "Save").click()
+    expect(page.get_by_role("alert")).to_contain_text("data.text")
+    cluster.client.patch("configmaps", "motto", {"data": {"more": "unseen"}})
+    button(page, "Save mine over theirs").click()
+    expect(page.get_by_role("alert")).to_contain_text("data.more")  # what was not shown is not overwritten
+    button(page, "Save mine over theirs").click()
+    expect(page.get_by_text("Saved.")).to_be_visible()
+    assert cluster.client.get("configmaps", "motto")["data"] == {"text": "mine"}
+
+
+def test_a_namespace_is_deleted_only_after_its_name_is_typed(cluster: Cluster, visit: Visit) -> None:
+    cluster.client.create(made("Namespace", "precious"))
+    page = visit(cluster, "/object/namespaces/-/precious")
+    button(page, "Delete").click()
+    name = page.get_by_label("Type its name")
+    name.fill("preciou")
+    name.press("Enter")
+    expect(button(page.get_by_role("dialog"), "Delete")).to_be_disabled()
+    assert cluster.client.get("namespaces", "precious")["status"]["phase"] == "Active"
+    name.fill("precious")
+    name.press("Enter")
+    expect(page.get_by_text("There is no such Namespace")).to_be_visible()
+
+
 def test_a_secrets_values_are_on_no_tab_until_they_are_asked_for(cluster: Cluster, visit: Visit) -> None:
     old, new = (base64.b64encode(text).decode() for text in (b"first-password", b"second-password"))
     secret = made("Secret", "login", data={"password": old, "k" * 200: old})

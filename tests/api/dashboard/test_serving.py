@@ -167,9 +167,15 @@ def test_a_program_of_the_kubeconfig_is_asked_for_a_token_until_it_gives_a_good_
         assert b"serviceaccount:default:robot" in ask(gateway, NAMESPACES, **bearer(gateway))[2]
 
 
-def test_the_command_prints_an_address_that_has_the_users_rights(cluster: Cluster) -> None:
+@pytest.mark.parametrize("named", [False, True])
+def test_the_command_prints_an_address_that_has_the_users_rights(cluster: Cluster, tmp_path: Path, named: bool) -> None:
     words = [sys.executable, "-m", "navarch.cli.main", "dashboard", "--no-open", "--port", "0"]
-    environment = {**os.environ, "KUBECONFIG": str(cluster.kubeconfig_for("ann"))}
+    config = yaml.safe_load(cluster.kubeconfig_for("ann").read_text())
+    if named:
+        words += ["--context", config["current-context"]]
+        config["current-context"] = "another"
+    (tmp_path / "config").write_text(yaml.safe_dump(config))
+    environment = {**os.environ, "KUBECONFIG": str(tmp_path / "config")}
     with subprocess.Popen(words, env=environment, stdout=subprocess.PIPE, text=True) as process:
         try:
             assert process.stdout

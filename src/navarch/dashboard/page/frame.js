@@ -28,8 +28,8 @@ function Navigation({ open }) {
     <div class="brand"><img src="icon.svg" alt="" width="26" height="26" /><b>Navarch</b><small title="Context">${session.value.context}</small></div>
     <ul>${link("#/", "Map", view === "")} ${link("#/learn", "Learn", view === "learn")} ${link("#/kinds", "All kinds", view === "kinds")}</ul>
     ${sections(useShared(resources)).map(
-      ([title, members]) => html`<p aria-hidden="true">${title}</p>
-        <ul aria-label=${title}>${members.map((resource) => link(listHref(resource), titleOf(resource), id === resource.id))}</ul>`,
+      ([title, members, more]) => html`<p aria-hidden="true">${title}</p>
+        <ul aria-label=${title}>${members.map((resource) => link(listHref(resource), titleOf(resource), id === resource.id))}${more > 0 && link("#/kinds", `${more} more…`)}</ul>`,
     )}
   </nav>`;
 }

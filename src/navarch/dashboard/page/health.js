@@ -1,12 +1,12 @@
 // Judges a row of a Table by its cells, as somebody would who reads `kubectl get`. Why it is so, the server says.
 const POD_WAITS = /^(Pending|ContainerCreating|PodInitializing|Init:\d+\/\d+|Terminating|SchedulingGated|NotReady)$/;
 const WORDS = [
-  ["failing", /^(NotReady|Unknown|Failed|FailureTarget|Lost|Unhealthy|Denied|False|Error|Degraded)\b/],
-  ["waiting", /^(Pending|Terminating|Progressing|Released|Suspended)\b/],
-  ["done", /^(Complete|Completed|Succeeded|SuccessCriteriaMet)\b/],
-  ["well", /^(Ready|Active|Bound|Available|Healthy|Running|Approved|True)\b/],
+  ["failing", /^(NotReady|Unknown|Failed|PartiallyFailed|FailureTarget|Lost|Unhealthy|Denied|False|Error|Degraded)\b/i],
+  ["waiting", /^(Pending|Terminating|Progressing|Released|Suspended|Paused)\b/i],
+  ["done", /^(Complete|Completed|Succeeded|SuccessCriteriaMet)\b/i],
+  ["well", /^(Ready|Active|Bound|Available|Healthy|Running|Approved|True)\b/i],
 ];
-const TELLING = ["ready", "status", "phase", "available", "programmed", "condition"];
+const TELLING = ["ready", "health status", "status", "phase", "available", "programmed", "condition"];
 
 /** Returns a function that gives a row's cell by its column's name, in lower case. */
 export function cellReader(columns) {
@@ -29,6 +29,7 @@ function ofAny(row, cell) {
   if (fraction) return byCount(+fraction[1], +fraction[2]);
   if (Number.isInteger(cell(row, "desired")) && Number.isInteger(cell(row, "ready")))
     return byCount(cell(row, "ready"), cell(row, "desired"));
+  if (cell(row, "ready") === "Unknown") return "waiting"; // as controllers say while they are at work
   for (const name of TELLING) {
     const found = WORDS.find(([, pattern]) => pattern.test(cell(row, name) ?? ""));
     if (found) return found[0];

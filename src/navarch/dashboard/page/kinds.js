@@ -30,14 +30,15 @@ export function titleOf({ kind, plural }) {
     : kind.slice(0, shared) + plural.slice(shared);
 }
 
-/** Returns the navigation's sections, as `[title, resources]`. */
+/** Returns the navigation's sections, as `[title, resources, how many are left out]`. */
 export function sections(all) {
   const listed = all.filter(canBeListed);
   const common = SECTIONS.map(([title, ids]) => [
     title,
     ids.flatMap((id) => listed.filter((resource) => resource.id === id)),
   ]);
-  return [...common, ["Custom resources", listed.filter(isCustom).slice(0, MOST_CUSTOM)]].filter(
+  const custom = listed.filter(isCustom);
+  return [...common, ["Custom resources", custom.slice(0, MOST_CUSTOM), custom.length - MOST_CUSTOM]].filter(
     ([, found]) => found.length,
   );
 }

@@ -57,8 +57,19 @@ function podsByLabel(pods, wanted) {
   return index;
 }
 
+const controllerOf = ({ object }) => object.metadata.ownerReferences?.find((owner) => owner.controller);
+
+/** Whether a Service is meant to have no pods: an operator has made it, or its workload is scaled to 0. */
+function isIdle(service, selector, resting) {
+  const selects = ({ object, name, cell }) =>
+    object.metadata.namespace === service.object.metadata.namespace &&
+    (name === service.name || selector.every((pair) => cell("selector")?.split(",").includes(pair)));
+  return controllerOf(service)?.apiVersion.includes(".") || resting.some(selects);
+}
+
 /** Returns each Service as a way in: its entry with `pods`, how many are `ready`, and a `note`. One without a selector has `pods` null. */
-export function serviceWays(services, pods) {
+export function serviceWays(services, pods, workloads) {
+  const resting = workloads.filter(({ cell }) => cell("ready") === "0/0");
   const index = podsByLabel(
     pods,
     new Set(
@@ -83,12 +94,13 @@ export function serviceWays(services, pods) {
       ) ?? null;
     const ready = behind?.filter((pod) => pod.health === "well").length;
     const note = `${service.cell("type")} ${service.cell("port(s)").replaceAll("/TCP", "").replace("<none>", "")}`;
+    const unserved = () => (!behind.length && isIdle(service, selector, resting) ? "done" : "failing");
     return {
       ...service,
       pods: behind,
       ready,
       note,
-      health: ready === 0 ? "failing" : (service.health ?? (behind && "well")),
+      health: ready === 0 ? unserved() : (service.health ?? (behind && "well")),
     };
   });
 }
@@ -97,7 +109,7 @@ function door({ object, note, backends, hasAddress }, services) {
   const keys = [...new Set(backends.map((metadata) => keyOf({ kind: "Service", metadata })))];
   const behind = keys.map((key) => services.get(key));
   const pods = [...new Set(behind.flatMap((service) => service?.pods ?? []))];
-  const health = behind.some((service) => !service || service.health === "failing")
+  const health = behind.some((service) => !service || service.ready === 0)
     ? "failing"
     : hasAddress
       ? "well"
@@ -108,6 +120,7 @@ function door({ object, note, backends, hasAddress }, services) {
     name: object.metadata.name,
     note,
     services: keys,
+    lost: behind.includes(undefined),
     pods,
     ready: pods.filter((pod) => pod.health === "well").length,
     health,
@@ -156,12 +169,33 @@ export function doors({ ingresses, gateways, routes }, serviceWays, shown) {
   );
 }
 
+/** Returns a test for failures that are over: of a Job that has completed since or has a later one that has, or an evicted pod that is replaced. */
+function history(others) {
+  const jobs = others.filter(({ object }) => object.kind === "Job");
+  const over = new Set();
+  for (const runs of Map.groupBy(jobs, (job) => controllerOf(job)?.uid ?? job.key).values()) {
+    const created = (job) => job.object.metadata.creationTimestamp;
+    const last = runs.filter((job) => job.health === "done").map(created).sort().at(-1) ?? "";
+    const ofCron = (job) => controllerOf(job)?.kind === "CronJob";
+    for (const job of runs) if (job.health === "done" || (ofCron(job) && job.health === "failing" && created(job) < last)) over.add(job.key);
+  }
+  const whole = new Set(others.filter(({ health }) => health === "well").map(({ key }) => key));
+  return ({ object, key, cell }) => {
+    if (object.kind !== "Pod") return over.has(key);
+    const { namespace, labels } = object.metadata;
+    const keyFor = (kind, name) => keyOf({ kind, metadata: { namespace, name } });
+    const evicted = /^(Evicted|ContainerStatusUnknown)$/.test(cell("status"));
+    return over.has(keyFor("Job", labels?.["job-name"] ?? "")) || (evicted && whole.has(keyFor("Deployment", workloadOf(object))));
+  };
+}
+
 /**
  * Returns what is not well, the worst first, and each trouble once: the pods of one workload that have the same status are one
  * entry with a `count`, and a workload or a way in is left out where a pod or a Service that is listed accounts for it.
  */
 export function troubles({ nodes, pods, others, ways }) {
-  const unwell = (found) => found.filter((entry) => isUnwell(entry.health));
+  const isOver = history(others);
+  const unwell = (found) => found.filter((entry) => isUnwell(entry.health) && !isOver(entry));
   const workload = (pod) => `${pod.object.metadata.namespace}/${workloadOf(pod.object)}`;
   const alike = Map.groupBy(unwell(pods).sort(byName), (pod) => `${workload(pod)} ${pod.cell("status")}`);
   const told = new Set(unwell(pods).map(workload));
@@ -171,7 +205,7 @@ export function troubles({ nodes, pods, others, ways }) {
     way.services?.some((key) => failingWays.has(key));
   const stateOf = ({ cell }) =>
     cell("status") ?? `${[cell("ready"), cell("desired")].filter((part) => part !== undefined).join("/")} ready`;
-  const wayState = (way) => (way.health === "waiting" ? "No address" : way.services ? "No Service" : "No pods");
+  const wayState = (way) => (way.health === "waiting" ? "No address" : way.lost ? "No Service" : "No pods");
   const isUntold = ({ object, name }) =>
     object.kind === "PersistentVolumeClaim" || !told.has(`${object.metadata.namespace}/${name}`);
   const found = [

@@ -23,7 +23,9 @@ const DOORS = [
   "httproutes.gateway.networking.k8s.io",
 ];
 
-function useList(id, table = true) {
+const WITH_OWNERS = ["services", "jobs.batch"]; // brief rows have none
+
+function useList(id, table = WITH_OWNERS.includes(id) ? "Metadata" : true) {
   const resource = resourceNamed(id);
   return { resource, ...useLive(resource, { namespace: useShared(namespace), table }) };
 }
@@ -166,7 +168,7 @@ function useMap() {
   const [ingresses, gateways, routes] = DOORS.map((id) => useList(id, false).items);
   const drawn = useMemo(() => {
     const [pods, nodes, services, ...others] = lists.map(entries);
-    const inner = serviceWays(services, pods).sort((a, b) => (a.key < b.key ? -1 : 1));
+    const inner = serviceWays(services, pods, others.flat()).sort((a, b) => (a.key < b.key ? -1 : 1));
     const known = lists[2].loaded && !lists[2].error; // else every door would seem to lead nowhere
     const toPods = inner.filter((way) => way.pods || !isClusters(way) || namespace.value === "kube-system");
     const ways = [...(known ? doors({ ingresses, gateways, routes }, inner, namespace.value) : []), ...toPods];

@@ -73,7 +73,7 @@ export function Why({ object, brief = false }) {
       : html`<p class="muted">No explanation: ${answer.error.message}</p>`;
   if (!answer?.cause) return null;
   if (brief) return html`<span class="why-brief" title=${answer.cause}>${afterName(answer.cause, object)}</span>`;
-  return html`<div class="why notice failing">
+  return html`<div class="why notice ${HEALTH[answer.result] ?? "waiting"}">
     <p><strong>Why: </strong>${answer.cause}</p>
     ${answer.remedy && html`<${Remedy} text=${answer.remedy} />`}
     <details>

@@ -7,8 +7,9 @@ import { containersOf } from "./pods.js";
 import { Tree, hasFamily } from "./tree.js";
 
 const LEFT_OUT = /^(name|age|created at|containers|images|restarts)$/i; // columns that the page has elsewhere
-const BAD_WHEN_TRUE = /Pressure$|Unavailable$|Fail|Error|Degraded|Stalled|Conflicted|Denied|^DisruptionTarget$|Remaining$/;
-const GOOD_WHEN_TRUE = /Ready|Available$|^Progressing$|^Initialized$|Scheduled$|Accepted$|^Programmed$|^ResolvedRefs$|^Established$|^Complete$|^Approved$|^AbleToScale$|^ScalingActive$|Healthy$/;
+const BAD_WHEN_TRUE = /Pressure$|Unavailable$|Unhealthy$|Not(Ready|Available|Healthy)$|Fail|Error|Degraded|Stalled|Conflicted|Denied|^DisruptionTarget$|Remaining$/;
+const GOOD_WHEN_TRUE = /Ready|Available$|^Initialized$|Scheduled$|Accepted$|^Programmed$|^ResolvedRefs$|^Established$|^Complete$|^Approved$|^AbleToScale$|^ScalingActive$|Healthy$/;
+const DENIAL = /^Not?(?!Ready|Available|Healthy)[A-Z]/; // NoError
 const LONGEST = 20000; // characters of a value that are shown
 
 const Facts = ({ facts }) => html`<dl class="facts">${facts.filter(([, value]) => value || value === 0).map(([name, value]) => html`<dt>${name}</dt><dd>${value}</dd>`)}</dl>`;
@@ -20,8 +21,9 @@ function Details({ resource, object, table: { items, columns } }) {
   const cells = shownColumns(resource, items.length ? columns : [], { wide: true })
     .map((column) => [column.name, textOf(items[0], column, now)])
     .filter(([name, cell]) => !LEFT_OUT.test(name) && cell !== "<none>");
-  const shown = ([name, cell]) => [name, name === "Node" && object.kind === "Pod" ? html`<${Link} to=${{ apiVersion: "v1", kind: "Node", metadata: { name: cell } }} />` : cell];
   const chips = (texts) => texts?.length > 0 && html`<span class="chips">${texts.map((text) => html`<span class="chip">${text}</span>`)}</span>`;
+  const node = (name) => html`<${Link} to=${{ apiVersion: "v1", kind: "Node", metadata: { name } }} />`;
+  const shown = ([name, cell]) => [name, name === "Node" && object.kind === "Pod" ? node(cell) : name === "Selector" && cell ? chips(String(cell).split(/,(?![^(]*\))/)) : cell];
   const facts = [...cells.map(shown), ["Created", html`<${Ago} time=${creationTimestamp} />`], ["Labels", chips(Object.entries(labels).map((pair) => pair.join("=")))], ["Finalizers", chips(finalizers)]];
   const annotations = Object.entries(object.metadata.annotations ?? {}).filter(([name]) => !repeatsObject(name));
   return html`<${Card} title="Details">
@@ -35,17 +37,18 @@ function Details({ resource, object, table: { items, columns } }) {
 }
 
 /** Returns the health that a condition stands for; "" where its name does not tell whether true is good. */
-function healthOf({ type, status, reason }) {
-  const good = BAD_WHEN_TRUE.test(type) ? "False" : GOOD_WHEN_TRUE.test(type) ? "True" : "";
-  if (reason === "PodCompleted") return "done";
+function healthOf({ type, status, reason }, object) {
+  const isGood = GOOD_WHEN_TRUE.test(type) || (type === "Progressing" && object.kind === "Deployment"); // others stop progressing when they are done
+  const good = DENIAL.test(type) ? "" : BAD_WHEN_TRUE.test(type) ? "False" : isGood ? "True" : "";
+  if (reason === "PodCompleted" || (object.kind === "Pod" && object.status.phase === "Succeeded" && status === "False")) return "done";
   return good && (status === good ? "well" : status === "Unknown" ? "waiting" : "failing");
 }
 
-function Condition({ type, status, reason, message, lastTransitionTime }) {
-  const health = healthOf({ type, status, reason });
+function Condition({ type, status, reason, message, lastTransitionTime }, object) {
+  const health = healthOf({ type, status, reason }, object);
   return html`<li>
     ${health ? html`<${Mark} health=${health} />` : html`<span class="mark"></span>`}
-    <div><b>${String(type)}</b> <span class="muted">${[status, reason].filter(Boolean).join(" · ")}</span>${message && html`<p>${String(message)}</p>`}</div>
+    <div><b>${String(type)}</b> <span class="muted">${[status, reason].filter(Boolean).join(" · ")}</span>${message && html`<p>${typeof message === "string" ? message : JSON.stringify(message)}</p>`}</div>
     <span class="muted"><${Ago} time=${lastTransitionTime} /></span>
   </li>`;
 }
@@ -65,7 +68,7 @@ function Container({ name, init, image, command = [], args = [], ports = [], res
   const last = status?.lastState?.terminated;
   const facts = [
     ["Image", html`<code>${image}</code>`],
-    ["Command", command.length + args.length > 0 && html`<code>${cut([...command, ...args].join(" "))}</code>`],
+    ["Command", command.length + args.length > 0 && html`<code class="words">${cut([...command, ...args].join(command.length + args.length > 2 ? "\n" : " "))}</code>`],
     ["Ports", ports.map((port) => `${port.containerPort}/${port.protocol ?? "TCP"}`).join(", ")],
     ["Requests", amounts(resources.requests)],
     ["Limits", amounts(resources.limits)],
@@ -111,7 +114,7 @@ export function Summary({ resource, namespace, name, object, own }) {
     </div>
     <div class="stack">
       ${hasFamily(resource, object) && html`<${Card} title="What belongs together"><${Tree} resource=${resource} object=${object} own=${own} table=${table} /><//>`}
-      ${conditions.length > 0 && html`<${Card} title="Conditions"><ul class="entries">${conditions.map(Condition)}</ul><//>`}
+      ${conditions.length > 0 && html`<${Card} title="Conditions"><ul class="entries">${conditions.map((each) => Condition(each, object))}</ul><//>`}
       ${values.length > 0 && html`<${Card} title="Data"><ul class="values">${values.map(([key, value]) => html`<${Value} key=${key} name=${key} value=${value} secret=${isSecret(object)} />`)}</ul><//>`}
     </div>
   </div>`;
