@@ -110,7 +110,7 @@ def test_an_ingress_leads_to_its_services(cluster: Cluster, visit: Visit) -> Non
 
 
 def test_a_gateway_leads_to_its_pods_and_what_rests_or_is_over_is_no_trouble(browser: Browser) -> None:
-    with Cluster(nodes=1) as cluster, gateway_of(cluster) as gateway, viewing(browser, gateway.url, "/kinds") as page:
+    with Cluster(nodes=1) as cluster:
         client = cluster.client
         client.apply([each for each in definitions() if each["spec"]["names"]["kind"] in ("Gateway", "HTTPRoute")])
         client.wait(lambda: client.apply(DOORS), 60)
@@ -121,10 +121,10 @@ def test_a_gateway_leads_to_its_pods_and_what_rests_or_is_over_is_no_trouble(bro
         for attempt, phase in zip(attempts(), ("Succeeded", "Failed"), strict=True):
             client.patch("pods", attempt["metadata"]["name"], {"status": {"phase": phase}}, subresource="status")
         client.wait(lambda: cluster.why("job/retried").well, 60)
-        go(page, "/")
-        page.get_by_role("button", name="2/2 pods of Gateway public").click()
-        expect(page.locator(".way.lit")).to_contain_text(["site.example.com", "web"])
-        expect(page.locator(".pod.failing")).to_have_count(1)
-        expect(page.locator(".troubles > li")).to_have_text([re.compile("public")])
-        go(page, "/object/httproutes.gateway.networking.k8s.io/default/site")
-        expect(page.locator(".member")).to_contain_text(["HTTPRoute site", "Service web"])
+        with gateway_of(cluster) as gateway, viewing(browser, gateway.url) as page:
+            page.get_by_role("button", name="2/2 pods of Gateway public").click()
+            expect(page.locator(".way.lit")).to_contain_text(["site.example.com", "web"])
+            expect(page.locator(".pod.failing")).to_have_count(1)
+            expect(page.locator(".troubles > li")).to_have_text([re.compile("public")])
+            go(page, "/object/httproutes.gateway.networking.k8s.io/default/site")
+            expect(page.locator(".member")).to_contain_text(["HTTPRoute site", "Service web"])

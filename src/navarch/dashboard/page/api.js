@@ -81,9 +81,14 @@ export function resourceFor(apiVersion = "", kind) {
   return resources.value.find((resource) => resource.group === group && resource.kind === kind);
 }
 
+const discoveries = { asked: 0, kept: 0 };
+
 /** Asks what the server serves, and keeps each resource's preferred version. */
 export async function discover() {
+  const number = ++discoveries.asked;
   const answers = await Promise.all(["/api", "/apis"].map((path) => request(path, { accept: DISCOVERY })));
+  if (number < discoveries.kept) return; // a later question was answered first
+  discoveries.kept = number;
   const found = new Map();
   for (const { metadata, versions = [] } of answers.flatMap((answer) => answer.items)) {
     const group = metadata?.name ?? "";
