@@ -103,6 +103,8 @@ def main() -> None:
         text = Path(readme).read_text()
         *first, down = commands(text)
         for command in (*first, *commands(text, OWN_APPLICATION)[:-1], ROLLED_OUT, down):  # the last needs Docker
+            if command.startswith("navarch why deployment"):  # a person needs a moment, in which the pull fails
+                run(shell, "until kubectl get pods | grep -q Pull; do sleep 1; done")
             run(shell, command.replace("navarch down", f"navarch down --name {cluster}"))
     finally:
         os.kill(shell.pid, signal.SIGHUP)
