@@ -12,15 +12,10 @@ from playwright.sync_api import Browser, Page
 from tests.support.browser import chromium, gateway_of, viewing
 
 from navarch.testing import Cluster
-from navarch.why import kinds
 
 
 @pytest.fixture(scope="package")
 def browser() -> Iterator[Browser]:
-    # The page asks several questions at once, each in a thread. pytest parses what these import, which in Python 3.11
-    # fails if two threads do it at once.
-    for resource in kinds.KINDS:
-        kinds.checks_of(resource)
     with chromium() as running:
         yield running
 
