@@ -13,6 +13,8 @@ import pytest
 from tests.support.harness import NODE_ADDRESS, Cluster, Network, wait_for
 from tests.support.pods import FOREVER, SAYS, Run, container, events, phase, pod, said, status, waiting
 
+from navarch.node.runtime import PAUSE_IMAGE
+
 
 def test_a_failing_container_is_restarted_later_and_later(cluster: Cluster, namespace: str, run: Run) -> None:
     read = run(pod("crash", container(f"echo first; echo no database; echo bye > {SAYS}; exit 3")))
@@ -215,7 +217,8 @@ def test_a_node_is_as_upstreams(cluster: Cluster) -> None:
     assert node["status"]["nodeInfo"]["containerRuntimeVersion"].startswith("containerd://")
     assert node["spec"]["podCIDR"].endswith("/24")
     names = lambda: [n for i in cluster.get("node", name)["status"]["images"] for n in i["names"]]  # noqa: E731
-    wait_for("its images are listed", lambda: "docker.io/library/busybox:latest" in names(), 30)
+    # Five names of an image are listed, and other tests give busybox more.
+    wait_for("its images are listed", lambda: PAUSE_IMAGE in names(), 30)
 
 
 def test_a_new_image_restarts_the_container_in_place(cluster: Cluster, namespace: str, run: Run) -> None:

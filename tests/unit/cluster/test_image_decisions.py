@@ -51,3 +51,13 @@ def test_pods_count_for_the_image_that_they_run_and_not_for_its_tag() -> None:
     ]
     assert meant("x.test/app", images) == meant("abcdef", images) == images[:1]
     assert not meant("abc", images)
+
+
+def test_a_pod_uses_only_the_name_that_it_asks_for() -> None:
+    image = {"id": "sha256:a", "repo_tags": ["x.test/app:1", "x.test/alias:1"]}
+    pod = {
+        "metadata": {"namespace": "a", "name": "p"},
+        "spec": {"nodeName": "one", "containers": [{"name": "c", "image": "x.test/app:1"}]},
+        "status": {"containerStatuses": [{"name": "c", "imageID": "sha256:a"}]},
+    }
+    assert [each.pods for each in listed({"one": [image]}, {}, [pod])] == [[], ["a/p"]]

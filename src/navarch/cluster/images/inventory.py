@@ -62,23 +62,25 @@ def _as_reported(image: Obj) -> Obj:
 
 def listed(held: Mapping[str, Sequence[Obj]], origins: Mapping[str, str], pods: Sequence[Obj]) -> list[Listed]:
     """Makes the list from each node's images, as the CRI has them. Those with ids come first in `held`."""
-    users: dict[tuple[str, str], set[str]] = {}
+    users: dict[tuple[str, str], set[tuple[str, str]]] = {}
     for pod in pods:
-        for used in _used(pod):
+        for used, asked in _used(pod):
             who = f"{pod['metadata']['namespace']}/{pod['metadata']['name']}"
-            users.setdefault((pod["spec"].get("nodeName", ""), used), set()).add(who)
+            users.setdefault((pod["spec"].get("nodeName", ""), used), set()).add((who, asked))
     found: dict[tuple[str, str], Listed] = {}
     for node, images in held.items():
         for image in images:
             id, digests = image.get("id", ""), image.get("repo_digests") or list[str]()
             marks = [each for each in (id, *digests) if each]
-            for name in image.get("repo_tags") or digests[:1] or marks:
+            tags: list[str] = image.get("repo_tags") or []
+            for name in tags or digests[:1] or marks:
                 known = next((found[name, mark] for mark in marks if (name, mark) in found), None)
                 origin = _origin(name, origins) if id else ""
                 entry = known or Listed(name=name, id=id, size=image.get("size", 0), origin=origin)
                 found |= {(name, mark): entry for mark in marks or [""]}
                 entry.nodes.append(node)
-                entry.pods = sorted(set(entry.pods).union(*(users.get((node, each), ()) for each in (name, *marks))))
+                using = (user for each in (name, *marks) for user in users.get((node, each), ()))
+                entry.pods = sorted({*entry.pods, *(who for who, asked in using if asked == name or asked not in tags)})
     return sorted(
         {(each.name, each.nodes[0]): each for each in found.values()}.values(), key=lambda each: short(each.name)
     )
@@ -92,15 +94,16 @@ def _origin(name: str, origins: Mapping[str, str]) -> str:
     return "" if "@" in name or name.startswith("sha256:") else "pulled"
 
 
-def _used(pod: Obj) -> Iterator[str]:
-    """Yields the images that a pod's containers run; for one that has not started, the name that it asks for."""
+def _used(pod: Obj) -> Iterator[tuple[str, str]]:
+    """Yields the image that each container runs, and the name that it asks for. Before its start, both are that name."""
     if get(pod, "status", "phase") in ("Succeeded", "Failed"):
         return
     for kind in KINDS_OF_CONTAINERS:
         running = {each["name"]: each.get("imageID") for each in get(pod, "status", f"{kind}Statuses") or ()}
         for container in pod["spec"].get(f"{kind}s") or ():
             with suppress(ValueError):
-                yield running.get(container["name"]) or normalised(container.get("image", ""))
+                asked = normalised(container.get("image", ""))
+                yield running.get(container["name"]) or asked, asked
 
 
 def meant(typed: str, images: Sequence[Listed]) -> list[Listed]:
