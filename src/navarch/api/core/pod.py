@@ -17,7 +17,7 @@ from navarch.api.podspec.resources import qos_class
 from navarch.api.podspec.restarts import may_restart_all, restarts
 from navarch.api.podspec.scheduling import validate_tolerations
 from navarch.api.podspec.validation import validate_spec
-from navarch.api.podspec.warnings import pod_warnings
+from navarch.api.podspec.warnings import APP_ARMOR, pod_warnings
 from navarch.api.well_known import MIRROR
 from navarch.machinery import names
 from navarch.machinery.errors import FieldErrors, show
@@ -104,17 +104,19 @@ def validate_new(pod: Obj, errs: FieldErrors) -> None:
             errs.required(f"spec.volumes[{index}].image.reference")
 
 
-def _stays_mirror(new: Obj, old: Obj, errs: FieldErrors) -> None:
-    """A mirror is admitted and authorized by other rules than a pod that runs, so neither becomes the other."""
-    now, before = ((each["metadata"].get("annotations") or {}).get(MIRROR) for each in (new, old))
-    if now != before:
-        change = "add" if before is None else "remove or update"
-        errs.forbidden(f"metadata.annotations[{MIRROR}]", f"may not {change} mirror pod annotation")
+def _fixed_annotations(new: Obj, old: Obj, errs: FieldErrors) -> None:
+    """Refuses changes of the annotations by which a pod was admitted: that it is a mirror, and its AppArmor profiles."""
+    now, before = (each["metadata"].get("annotations") or {} for each in (new, old))
+    for key in {**before, **now}:
+        if now.get(key) != before.get(key) and (key == MIRROR or key.startswith(APP_ARMOR)):
+            change = "remove or update" if key in before else "add"
+            what = "mirror pod annotation" if key == MIRROR else "AppArmor annotations"
+            errs.forbidden(f"metadata.annotations[{key}]", f"may not {change} {what}")
 
 
 def validate_update(new: Obj, old: Obj, errs: FieldErrors) -> None:
     """Only images, the deadline, tolerations and gates change; a gated pod may also narrow its nodes."""
-    _stays_mirror(new, old, errs)
+    _fixed_annotations(new, old, errs)
     spec, before = new["spec"], old["spec"]
     for field in ("containers", "initContainers"):
         if len(spec.get(field) or ()) != len(before.get(field) or ()):
@@ -210,7 +212,7 @@ def prepare_status_update(new: Obj, old: Obj) -> None:
 
 
 def validate_status_update(new: Obj, old: Obj, errs: FieldErrors) -> None:
-    _stays_mirror(new, old, errs)
+    _fixed_annotations(new, old, errs)
     status, before = new.get("status") or {}, old.get("status") or {}
     for index, condition in enumerate(status.get("conditions") or ()):
         kind = condition.get("type", "")
