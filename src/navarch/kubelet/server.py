@@ -171,9 +171,10 @@ class KubeletServer:
             return Response(200, orjson.dumps(await self.history.of_node()))
         try:
             selector = parse_label_selector(request.param("labelSelector"))
+            since = float(request.param("since") or 0)
         except ValueError as error:
             raise Refused(400, str(error)) from None
-        return Response(200, orjson.dumps(await self.history.of_pods(namespace, request.param("pod"), selector)))
+        return Response(200, orjson.dumps(await self.history.of_pods(namespace, request.param("pod"), selector, since)))
 
     async def _metrics(self, request: Request, parts: list[str]) -> Response:
         node, stats = self._node, self._stats

@@ -13,6 +13,7 @@ from dataclasses import dataclass, field
 from itertools import pairwise
 from typing import NamedTuple
 
+from navarch.api.objects import created_at
 from navarch.kubelet.cgroup_usage import Usage
 from navarch.kubelet.stats import Stats, machine_usage
 from navarch.machinery.clock import World
@@ -41,6 +42,7 @@ class Series:
     name: str
     namespace: str = ""
     labels: Mapping[str, str] = field(default_factory=dict[str, str])
+    created: float = 0.0
     readings: deque[Reading] = field(default_factory=deque[Reading])
 
     def add(self, at: float, usage: Usage) -> None:
@@ -86,15 +88,17 @@ class UsageHistory:
         await self._read_machine()
         return [self._told(self._machine, running=True)]
 
-    async def of_pods(self, namespace: str, name: str, selector: LabelSelector) -> list[Obj]:
-        """Returns the series of a namespace's pods, also of those that have ended; an empty name is any."""
+    async def of_pods(self, namespace: str, name: str, selector: LabelSelector, since: float = 0.0) -> list[Obj]:
+        """Returns the series of a namespace's pods, also of those that have ended; an empty name is any.
+
+        Pods that were created before `since` are left out: they were in an earlier namespace of that name."""
 
         def wanted(its_namespace: str, its_name: str, labels: Mapping[str, str]) -> bool:
             return its_namespace == namespace and name in ("", its_name) and selector.matches(labels)
 
         running = await self._read(pod for pod in self._pods() if wanted(*_identity(pod)))
         found = ((uid, s) for uid, s in self._by_uid.items() if wanted(s.namespace, s.name, s.labels))
-        return [self._told(series, running=uid in running) for uid, series in found]
+        return [self._told(series, running=uid in running) for uid, series in found if series.created >= since]
 
     def _told(self, series: Series, *, running: bool) -> Obj:
         points = series.points(self._world.now() - self._world.monotonic())
@@ -115,7 +119,7 @@ class UsageHistory:
             if usage is not None:
                 uid, (namespace, name, labels) = pod["metadata"]["uid"], _identity(pod)
                 series = self._by_uid[uid] = self._by_uid.pop(uid, None) or Series(name, namespace)
-                series.labels = labels
+                series.labels, series.created = labels, created_at(pod)
                 series.add(now, usage)
                 read.add(uid)
         for uid, series in list(self._by_uid.items()):

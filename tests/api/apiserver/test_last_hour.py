@@ -34,6 +34,6 @@ async def test_rights_are_those_to_metrics_and_hollow_nodes_are_silent() -> None
         refused = ("namespace=default", "namespace=kube-system&pod=p", "node=hollow-0")
         assert [await ask(query) for query in refused] == [403, 403, 403]
         assert await ask("node=hollow-0&namespace=default") == await ask("") == 400
-        assert await ask("namespace=default&pod=other") == 404
+        assert await ask("namespace=default&pod=other") == await ask("namespace=gone", admin) == 404
         assert await ask("namespace=default&labelSelector=a%20b", admin) == 400
         assert (await ask("namespace=default&labelSelector=a", admin))["silent"] == ["hollow-0", "hollow-1"]

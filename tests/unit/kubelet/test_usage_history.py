@@ -100,3 +100,16 @@ def test_pods_that_ended_make_room(node: Node, monkeypatch: pytest.MonkeyPatch) 
         assert sorted(await node.told()) == ["db-1", "job-3", "job-4"]
 
     virtual_time.run(scene())
+
+
+def test_the_pods_of_an_earlier_namespace_of_that_name_are_not_told(node: Node) -> None:
+    async def scene() -> None:
+        for name, created in (("old", "1970-01-01T00:00:09Z"), ("new", "1970-01-01T00:00:10Z")):
+            node.uses(name, 0)
+            node.pods[name]["metadata"]["creationTimestamp"] = created
+        assert sorted(await node.told()) == ["new", "old"]
+        node.pods.clear()
+        told = await node.history.of_pods("shop", "", parse_label_selector(""), since=10)
+        assert [each["name"] for each in told] == ["new"]
+
+    virtual_time.run(scene())

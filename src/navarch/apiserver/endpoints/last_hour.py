@@ -11,6 +11,7 @@ from urllib.parse import urlencode
 import orjson
 
 from navarch.api.metrics.samples import GROUP
+from navarch.api.objects import created_at
 from navarch.apiserver.auth.interface import Attributes
 from navarch.apiserver.core import Core
 from navarch.apiserver.negotiate import dump
@@ -22,7 +23,7 @@ from navarch.machinery.selectors import parse_label_selector
 from navarch.machinery.types import GroupResource, Obj
 
 PATH = "/navarch/usage"
-PODS, NODES = GroupResource("", "pods"), GroupResource("", "nodes")
+PODS, NODES, NAMESPACES = (GroupResource("", plural) for plural in ("pods", "nodes", "namespaces"))
 ANSWER_SECONDS = 3.0
 MOST_SERIES = 200
 
@@ -60,15 +61,17 @@ class LastHour:
         )
         if node:
             return [self._found(NODES, "", node)], {}
+        # Rights in a namespace do not reach into an earlier one of the same name.
+        query = {"namespace": namespace, "since": str(created_at(self._found(NAMESPACES, "", namespace)))}
         if pod:
             its_node = core.lookup(NODES, "", self._found(PODS, namespace, pod)["spec"].get("nodeName", ""))
-            return [its_node] if its_node else [], {"namespace": namespace, "pod": pod}
+            return [its_node] if its_node else [], {**query, "pod": pod}
         try:
             parse_label_selector(selector)
         except ValueError as error:
             raise errors.bad_request(str(error)) from None
         # Pods that have ended may have been on any node.
-        return [entry.obj for entry in core.caches[NODES].range()], {"namespace": namespace, "labelSelector": selector}
+        return [entry.obj for entry in core.caches[NODES].range()], {**query, "labelSelector": selector}
 
     def _found(self, resource: GroupResource, namespace: str, name: str) -> Obj:
         found = self._core.lookup(resource, namespace, name)
