@@ -20,7 +20,7 @@ from navarch.why import generic, mending, misfits
 from navarch.why.engine import Finding, Unknown
 from navarch.why.misfits import anew
 from navarch.why.subject import Checks, Subject, brief
-from navarch.why.words import some
+from navarch.why.words import some, word
 
 SOURCES = {"PersistentVolumeClaim": resources.PERSISTENT_VOLUME_CLAIMS, "VolumeSnapshot": resources.VOLUME_SNAPSHOTS}
 
@@ -55,7 +55,7 @@ def _volume(subject: Subject) -> Iterator[Finding]:
     elif phase == "Lost":
         gone = subject.facts.get(PERSISTENT_VOLUMES, name) is None
         reason = f"{subject} has lost its volume {name}, which {'is gone' if gone else 'another claim has'}"
-        yield Finding("failed", reason, f"make volume {name} again with the same storage, or make the claim anew")
+        yield Finding("failed", reason, f"make volume {word(name)} again with the same storage, or make the claim anew")
     else:
         try:
             yield _named(subject, name) if name else _unbound(subject)

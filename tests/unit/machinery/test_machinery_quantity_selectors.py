@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import pytest
 
+from navarch.machinery import durations
 from navarch.machinery.quantity import Quantity, canonical
 from navarch.machinery.selectors import from_label_selector, parse_field_selector, parse_label_selector
 from navarch.machinery.tables import age, duration
@@ -72,3 +73,9 @@ def test_durations() -> None:
         "2y70d",
     ]
     assert age(None, 0) == "<unknown>"
+
+
+def test_no_duration_is_longer_than_in_go() -> None:
+    assert durations.parse("-2562047h") == -2562047 * 3600
+    with pytest.raises(ValueError, match="invalid duration"):
+        durations.parse("2562048h")

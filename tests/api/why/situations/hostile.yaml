@@ -56,3 +56,21 @@
         subjects: [{kind: User, name: jane}]
   ask: forbidden list pods --as jane
   cause: '*which does not exist.'
+
+- name: a time that no calendar has spoils one check, and not the answer
+  steps:
+    - make: cronjob/late
+    - status: [cronjob/late, {lastScheduleTime: "9999-12-31T23:59:59Z"}]
+  ask: cronjob/late
+  finds: [cannot make sense of]
+
+- name: a lost volume's name is a command
+  steps:
+    - apply:
+        apiVersion: v1
+        kind: PersistentVolumeClaim
+        metadata: {name: data, annotations: {pv.kubernetes.io/bind-completed: "yes"}}
+        spec: {volumeName: "a;reboot;", accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}
+  ask: pvc/data
+  cause: '*has lost its volume*'
+  remedy: make volume NAME again*
