@@ -6,6 +6,7 @@ import asyncio
 import base64
 import json
 import shlex
+import subprocess
 from collections.abc import Generator
 from contextlib import contextmanager
 from pathlib import Path
@@ -15,8 +16,10 @@ import pytest
 from tests.support.harness import BIN, NODE_ADDRESS, ROOT, Cluster, run, wait_for
 from tests.support.registries import push, registry, runs
 
+from navarch.cluster import processes
 from navarch.cluster.certificates import Authority
 from navarch.host.files import write_atomically
+from navarch.host.supervisor import Process
 from navarch.http.tls import TlsConfig
 from navarch.kubelet.cri import CriError, connect
 from navarch.node.identity import IdentityFiles
@@ -58,6 +61,20 @@ def test_the_example_is_built_run_changed_and_removed(cluster: Cluster, namespac
     assert "docker.io/library/hello:latest" not in listed(cluster)
     assert "hello" not in cluster.config.layout.loaded_images.read_text()
     assert str(cluster.config.layout.builds) not in Path("/proc/self/mounts").read_text()
+
+
+def test_a_build_whose_command_was_killed_ends_with_the_next(cluster: Cluster, tmp_path: Path) -> None:
+    layout, file = cluster.config.layout, tmp_path / "Dockerfile"
+    file.write_text("FROM busybox\nRUN echo begun && sleep 600\n")
+    words = [BIN / "navarch", "image", "build", "--name", cluster.name, *cluster.places, tmp_path]
+    with subprocess.Popen(words, stderr=subprocess.PIPE, text=True) as command:
+        assert command.stderr and "begun\n" in command.stderr
+        command.kill()
+        orphan = processes.process(layout, processes.BUILDER)
+        file.write_text("FROM\n")
+        cluster.navarch("image", "build", str(tmp_path), check=False)
+        assert orphan and Process.of(orphan.pid) != orphan
+    assert sorted(each.name for each in layout.builds.iterdir()) == ["cache", "storage"]
 
 
 def test_an_image_comes_from_the_machines_store_or_a_pipe(

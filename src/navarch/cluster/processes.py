@@ -28,6 +28,8 @@ CONTAINERD, CONTROL_PLANE, NODE, SUPERVISOR = "containerd", "control-plane", "no
 ETCD, BALANCER, BOX = "etcd", "balancer", "box"
 MOVER = "store-mover"
 """The command that moves the cluster to another store. While it does, no control plane is started."""
+BUILDER = "builder"
+"""buildah, while it builds an image. It outlives a command that is killed."""
 CONFIGURED = "configured"
 """The file beside the pid files which says that the node was prepared since the machine started."""
 PROXY_MARK = "PROXY_FILE"
@@ -240,11 +242,11 @@ def restart(layout: MachineLayout, name: str) -> None:
 
 
 def stop_all(layout: MachineLayout) -> None:
-    """Ends the supervisor and its children, the containers, and the runtime's shims, in that order."""
+    """Ends a build, the supervisor and its children, the containers, and the runtime's shims, in that order."""
     from navarch.node import shims, teardown  # lazily: a supervisor stays small
 
     systemd.remove(layout)
-    for name in (SUPERVISOR, NODE, *PLANES, BALANCER, *MEMBERS, BOX, CONTAINERD):
+    for name in (BUILDER, SUPERVISOR, NODE, *PLANES, BALANCER, *MEMBERS, BOX, CONTAINERD):
         if found := process(layout, name):
             found.stop(40.0 if name == SUPERVISOR else 10.0)
     teardown.kill_containers(layout)

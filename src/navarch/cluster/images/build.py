@@ -6,7 +6,6 @@ import asyncio
 import os
 import subprocess
 import sys
-import tempfile
 import time
 from collections.abc import Callable, Generator, Mapping
 from contextlib import contextmanager
@@ -20,10 +19,12 @@ from navarch.cluster.errors import ClusterError
 from navarch.cluster.images.dockerfile import needed_images
 from navarch.host.files import exclusively, private_folder
 from navarch.host.platform import program
+from navarch.host.supervisor import Process
 from navarch.kernel import namespaces
 from navarch.kubelet.credential_providers import read_docker_config
 from navarch.kubelet.cri import CriError, connect
 from navarch.kubelet.pull_records import repository
+from navarch.kubelet.volumes.folders import remove_all
 from navarch.machinery.image_names import short
 from navarch.node import runtime
 from navarch.node.layout import MachineLayout
@@ -69,9 +70,10 @@ class Builder:
             "--file", str(build.dockerfile), "--tag", build.image, str(build.context),
         ]  # fmt: skip
         shown = subprocess.DEVNULL if quiet else sys.stderr
-        if subprocess.run(
-            command, stdin=subprocess.DEVNULL, stdout=shown, env=self._environment, check=False
-        ).returncode:
+        with subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=shown, env=self._environment) as running:
+            if started := Process.of(running.pid):
+                started.write(self._layout.run / f"{processes.BUILDER}.pid")
+        if running.returncode:
             raise ClusterError(f"{build.dockerfile} could not be built; the lines above say why")
         self._prune()
         config = orjson.loads(self._run("inspect", "--type", "image", build.image))["OCIv1"]["config"]
@@ -142,5 +144,13 @@ def builder(layout: MachineLayout) -> Generator[Builder]:
     processes.hide_hybrid_cgroups()
     SHARED_CACHE.mkdir(exist_ok=True, mode=0o700)
     subprocess.run([program("mount"), "--bind", layout.builds / "cache", SHARED_CACHE], check=True)
-    with exclusively(layout.builds), tempfile.TemporaryDirectory(dir=layout.builds) as scratch:
-        yield Builder(layout, Path(scratch))
+    with exclusively(layout.builds):
+        if orphan := processes.process(layout, processes.BUILDER):  # of a command that was killed, like its files
+            orphan.stop(10.0)
+        scratch = layout.builds / "scratch"
+        remove_all(scratch)
+        private_folder(scratch)
+        try:
+            yield Builder(layout, scratch)
+        finally:
+            remove_all(scratch)
