@@ -6,6 +6,7 @@ from collections.abc import Callable
 
 from tests.support.hosts import Host
 
+from navarch.cluster.listen_address import hold_address
 from navarch.node.config import NodeConfig
 from navarch.node.layout import MachineLayout
 from navarch.node.renumbering import successors
@@ -30,3 +31,17 @@ def test_a_node_moves_only_when_its_address_is_replaced(new_host: Callable[[str]
         assert not successors(NODE, own)
         host.ip("address add 198.51.100.7/24 dev eth0", "route add default via 198.51.100.1")
         assert successors(NODE, own) == {"198.51.100.7"}
+
+
+def test_without_a_network_the_api_servers_address_stands_in_until_there_is_one(
+    new_host: Callable[[str], Host],
+) -> None:
+    host, other = new_host("machine"), new_host("other")
+    with host.entered():
+        hold_address(SPEC)
+        own = NODE.internal_ips()
+        assert own == ("10.244.255.254",) and not successors(NODE, own)
+    host.connect("eth0", other, "eth0")
+    host.ip("address add 192.0.2.10/24 dev eth0", "route add default via 192.0.2.1")
+    with host.entered():
+        assert successors(NODE, own) == {"192.0.2.10"} and NODE.internal_ips() == ("192.0.2.10",)

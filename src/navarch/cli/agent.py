@@ -27,6 +27,10 @@ def command(name: str, state_root: Path, run_root: Path, number: int) -> None:
     if config is None:
         raise click.ClickException("there is no such node on this machine; `navarch up` or `navarch join` makes one")
     stamp.write(config.layout, "node")
+    if config.spec.api_address in config.internal_ips():
+        from navarch.cluster.listen_address import hold_address
+
+        hold_address(config.spec)  # the control plane may be slower to start
     try:
         run_until_stopped(lambda stop_event: run(config, stop_event), KUBELET)
     except BadConfiguration as error:

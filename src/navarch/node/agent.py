@@ -179,7 +179,7 @@ class Node:
 
     def __init__(self, config: NodeConfig, world: World, restart: Callable[[], None]) -> None:
         self._config, self._world, self._restart = config, world, restart
-        layout, node_ips, files = config.layout, config.addresses(), IdentityFiles(config.layout)
+        layout, node_ips, files = config.layout, config.internal_ips(), IdentityFiles(config.layout)
         self._certificate = WatchedFiles(files.client)
         files.write_kubeconfig(config.api_url, files.ca.read_bytes())
         self._client = client = HttpClient.from_kubeconfig(files.kubeconfig, "kubelet")

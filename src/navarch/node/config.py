@@ -59,6 +59,13 @@ class NodeConfig:
         leads to the API server."""
         return hostname.node_ips(self.spec.families, self.node_ips, self.api_host, self.spec.pod_cidrs)
 
+    def internal_ips(self) -> tuple[str, ...]:
+        """Finds the addresses that the node publishes. On a control plane's machine without any, the API server's stands in.
+
+        The loopback address would not do: no probe from it gets to a pod, and no pod gets to DNS at it."""
+        first, *more = self.addresses()
+        return self.spec.api_address if first == self.api_host == hostname.LOOPBACK[4] else first, *more
+
     def network(self, node_ips: tuple[str, ...] = ()) -> NetworkConfig:
         spec, layout = self.spec, self.layout
         return NetworkConfig(
