@@ -3,7 +3,7 @@
 Kubernetes' documents and courses use `wget --timeout`, `nc -z`, `nslookup kubernetes.default`, `printenv` and their like in
 busybox containers. Debian's busybox has no timeouts (`wget -T` even crashes), half of nc, and an nslookup that finds no name with a
 dot below the search domains. Its shell prefers its own applets to any file, so these get another name inside the binary, and scripts
-the usual one.
+the usual one. An applet signs its errors with its name, so the scripts call a second, unchanged binary: `busybox.plain`.
 """
 
 from __future__ import annotations
@@ -34,10 +34,11 @@ while [ "$left" -gt 0 ]; do
     *) set -- "$@" "$word" ;;
   esac
 done
-[ -n "$seconds" ] || exec busybox wgeT "$@"
-timeout "$seconds" busybox wgeT "$@"
+[ -n "$seconds" ] || exec "${0%/*}/busybox.plain" wget "$@"
+exec 3>&2 2>/dev/null # or sh says "Terminated"
+(exec timeout "$seconds" "${0%/*}/busybox.plain" wget "$@" 2>&3 3>&-)
 code=$?
-[ "$code" != 143 ] || { echo "wget: download timed out" >&2; code=1; }
+[ "$code" != 143 ] || { echo "wget: download timed out" >&3; code=1; }
 exit "$code"
 """
 NC = b"""\
@@ -49,7 +50,7 @@ for word; do
     -[a-z]*) case $word in *[zvukn]*) exec nc.openbsd -N "$@" ;; esac ;;
   esac
 done
-exec busybox nb "$@"
+exec "${0%/*}/busybox.plain" nc "$@"
 """
 NSLOOKUP = b"""\
 #!/bin/sh
@@ -58,10 +59,10 @@ case ${1-} in
   '' | -* | *. | *:* | *.*.*.*.*) ;;
   *[!0-9.]*)
     for domain in $(sed -n 's/^search //p' /etc/resolv.conf); do
-      found=$(busybox nslookuP "$1.$domain" ${2:+"$2"} 2>&1) && { echo "$found"; exit; }
+      found=$("${0%/*}/busybox.plain" nslookup "$1.$domain" ${2:+"$2"} 2>&1) && { echo "$found"; exit; }
     done ;;
 esac
-exec busybox nslookuP "$@"
+exec "${0%/*}/busybox.plain" nslookup "$@"
 """
 
 
@@ -70,7 +71,8 @@ def commands(available: Mapping[str, bytes | str], directory: str) -> tuple[dict
     busybox = next(available[path] for path in ("usr/bin/busybox", "bin/busybox") if path in available)
     assert isinstance(busybox, bytes)
     scripts = {"wget": WGET, "nc": NC, "nslookup": NSLOOKUP}
-    files = {f"{directory}/{name}": content for name, content in {"busybox": with_hidden(busybox), **scripts}.items()}
+    binaries = {"busybox": with_hidden(busybox), "busybox.plain": busybox}
+    files = {f"{directory}/{name}": content for name, content in (binaries | scripts).items()}
     links = {f"{directory}/{applet}": "busybox" for applet in applets(busybox) if f"{directory}/{applet}" not in files}
     return files, links
 
