@@ -18,6 +18,7 @@ from click.testing import CliRunner
 from tests.support.situations import workload
 
 from navarch.cli.why import command
+from navarch.host import installed
 from navarch.machinery.errors import StatusError
 from navarch.testing import Cluster
 from navarch.why import endpoint
@@ -186,6 +187,16 @@ def test_a_stranger_does_not_learn_whether_an_object_is_there(shop: Cluster) -> 
         for name in ("web", "none"):
             with pytest.raises(Unknown, match=f'"{name}" is forbidden: User "stranger" cannot get'):
                 api.fetch(Question("apps/v1", "Deployment", "default", name).path)
+
+
+@pytest.mark.parametrize(("started", "said"), [(0, "runs older code.*navarch upgrade apply"), (1e12, "its log has")])
+def test_checks_that_no_longer_fit_the_server_lead_to_an_upgrade(
+    shop: Cluster, monkeypatch: pytest.MonkeyPatch, started: float, said: str
+) -> None:
+    monkeypatch.setattr(installed, "STARTED", started)
+    monkeypatch.setitem(sys.modules, "navarch.why.explain", None)
+    with pytest.raises(StatusError, match=said):
+        shop.client.raw("GET", WEB)
 
 
 def test_an_explanation_ends_with_its_reads(shop: Cluster, monkeypatch: pytest.MonkeyPatch) -> None:

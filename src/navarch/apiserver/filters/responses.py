@@ -9,6 +9,7 @@ from collections.abc import Awaitable
 from navarch.apiserver import negotiate
 from navarch.apiserver.filters.request_info import request_info
 from navarch.apiserver.request import Handler, Request, Response
+from navarch.host.installed import is_of_replaced_code
 from navarch.machinery import errors
 from navarch.machinery.clock import World
 from navarch.machinery.errors import StatusError
@@ -22,6 +23,8 @@ MAX_WARNINGS = 4096
 """Characters of one warning, and of all warnings of one answer (upstream's bounds)."""
 STATUS = "io.k8s.apimachinery.pkg.apis.meta.v1.Status"
 WIRE_REASONS = {408: "Timeout", 413: "RequestEntityTooLarge", 500: "InternalError"}
+FAILED = "this request made the API server fail; its log has the details"
+OLDER_CODE = "the cluster runs older code than the Navarch that is now installed. Type: navarch upgrade apply"
 
 
 def with_headers(handler: Handler, world: World) -> Handler:
@@ -94,7 +97,7 @@ def failure(request: Request, err: Exception) -> Response:
     """The answer that carries a failure."""
     if not isinstance(err, StatusError):
         log.error("%s %s failed", request.method, request.path, exc_info=err)
-        err = errors.internal("this request made the API server fail; its log has the details")
+        err = errors.internal(OLDER_CODE if is_of_replaced_code(err) else FAILED)
     pretty = negotiate.is_pretty(request) or err.reason == "NotAcceptable"
     return error_response(err, pretty, _media(request))
 
