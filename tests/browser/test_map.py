@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+import sys
 from collections.abc import Callable, Iterator
 from functools import partial
 
@@ -65,6 +66,14 @@ def test_each_trouble_is_told_once_with_its_why_and_goes_when_it_is_mended(clust
     assert not barriers(page)
     cluster.client.patch("service", "search", {"spec": {"selector": {"app": "catalog"}}}, "shop")
     expect(troubles).to_have_count(3)
+
+
+def test_it_is_said_when_why_fails(cluster: Cluster, visit: Visit, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setitem(sys.modules, "navarch.why.explain", None)
+    page = visit(cluster)
+    expect(page.locator(".troubles .cause").first).to_contain_text("No explanation: Internal error")
+    go(page, "/list/pods")
+    expect(page.get_by_role("rowheader", name="reports")).to_contain_text("No explanation: Internal error")
 
 
 def test_on_a_telephone_a_list_says_why_beside_the_rows_that_are_not_well(cluster: Cluster, visit: Visit) -> None:

@@ -5,7 +5,7 @@ import { Refused } from "./list.js";
 import { useLive } from "./live.js";
 import { go, hrefOf, hrefTo, namespace } from "./router.js";
 import { Command, Mark, counted, html, useMemo, useShared, useState } from "./ui.js";
-import { Remedy, afterName, useWhy } from "./why.js";
+import { Remedy, afterName, failureOf, useWhy } from "./why.js";
 
 const NAMED_PODS = 150; // where there are more, a pod is a small square
 const MOST = { boxes: 120, podsInBox: 300, ways: 30, troubles: 3, moreTroubles: 30 };
@@ -31,7 +31,9 @@ function useList(id, table = WITH_OWNERS.includes(id) ? "Metadata" : true) {
 }
 
 function Trouble({ trouble: { object, name, health, state, count } }) {
-  const { cause, remedy } = useWhy(object) ?? {};
+  const answer = useWhy(object);
+  const { cause, remedy } = answer ?? {};
+  const said = cause ? afterName(cause, object) : failureOf(answer);
   return html`<li>
     <${Mark} health=${health} />
     <div>
@@ -39,7 +41,7 @@ function Trouble({ trouble: { object, name, health, state, count } }) {
       <small>${object.kind}${object.metadata.namespace && ` in ${object.metadata.namespace}`}${count > 1 && `, and ${count - 1} like it`}</small>
     </div>
     <span class="state ${health}">${state}</span>
-    <div class="cause">${cause && html`<p>${afterName(cause, object)}</p>`}${cause && remedy && html`<${Remedy} text=${remedy} />`}</div>
+    <div class="cause">${said && html`<p>${said}</p>`}${cause && remedy && html`<${Remedy} text=${remedy} />`}</div>
   </li>`;
 }
 

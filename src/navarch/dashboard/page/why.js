@@ -62,15 +62,20 @@ export function afterName(cause, { kind, metadata }) {
   return shorter.replace(/^this /, "This ");
 }
 
+/** Says that there is no answer, and why; empty where there is one, or where the object is gone. */
+export const failureOf = (answer) =>
+  answer?.error && answer.error.code !== 404 ? `No explanation: ${answer.error.message}` : "";
+
 const HEALTH = { ok: "well", failed: "failing" };
 
 /** Says why an object is not well, and what helps; nothing where it is well. `brief`: only the cause, on one line. */
 export function Why({ object, brief = false }) {
   const answer = useWhy(object);
-  if (answer?.error)
-    return brief || answer.error.code === 404
-      ? null
-      : html`<p class="muted">No explanation: ${answer.error.message}</p>`;
+  const failure = failureOf(answer);
+  if (failure)
+    return brief
+      ? html`<span class="why-brief" title=${failure}>${failure}</span>`
+      : html`<p class="muted">${failure}</p>`;
   if (!answer?.cause) return null;
   if (brief) return html`<span class="why-brief" title=${answer.cause}>${afterName(answer.cause, object)}</span>`;
   return html`<div class="why notice ${HEALTH[answer.result] ?? "waiting"}">
