@@ -15,6 +15,11 @@ from navarch.cluster.joined_logs import PARTS, JoinedLogs, Line
 from navarch.host.part_logs import stamp
 
 FOLLOW_SECONDS = 0.2
+GLANCE = 20
+"""So many lines are shown to who asks for nothing in particular."""
+MORE = f"""\
+These are the newest {GLANCE} lines of the cluster's own parts. For more: --tail 100, --since 10m, or a part's name.
+For what an application prints, type: kubectl logs POD"""
 
 
 def _parts(ctx: click.Context, param: click.Parameter, words: tuple[str, ...]) -> tuple[str, ...]:
@@ -35,7 +40,7 @@ def _completed(ctx: click.Context, param: click.Parameter, incomplete: str) -> l
 @cluster_options
 @click.option("-f", "--follow", is_flag=True, help="Go on showing new lines, until Ctrl-C.")
 @click.option("--since", type=Duration(), help="Only lines that are younger, such as 10m.")
-@click.option("--tail", type=click.IntRange(0), help="Only so many of the newest lines.")
+@click.option("--tail", type=click.IntRange(-1), help="Only so many of the newest lines; -1 for all.")
 @click.option("--node", help="Only the processes of this node.")
 @click.argument("parts", nargs=-1, callback=_parts, shell_complete=_completed, metavar="[PART ...]")
 def command(
@@ -50,7 +55,8 @@ def command(
 ) -> None:
     """Show the logs of a cluster's parts on this machine, joined by time.
 
-    It works while the API server is down. Times are in UTC.
+    It works while the API server is down. Times are in UTC. Without a PART, --since or --tail, it shows the newest 20
+    lines. Of containerd it shows only errors, unless you name it.
 
     \b
     navarch logs --since 5m
@@ -62,7 +68,13 @@ def command(
     if not chosen:
         raise click.ClickException(f"this machine has no node {node}; it has: {', '.join(n.name for n in nodes)}")
     logs = JoinedLogs(chosen, parts, "" if since is None else stamp(max(0.0, time.time() - since)))
-    _show(logs.lines() if tail is None else deque(logs.lines(), tail))
+    if tail is None and since is None and not parts:
+        newest = list(deque(logs.lines(), GLANCE + 1))
+        _show(newest[-GLANCE:])
+        if len(newest) > GLANCE and not follow:
+            click.echo(f"\n{MORE}", err=True)
+    else:
+        _show(logs.lines() if tail in (None, -1) else deque(logs.lines(), tail))
     while follow:
         time.sleep(FOLLOW_SECONDS)
         _show(logs.lines())

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import heapq
+import re
 from collections.abc import Collection, Iterator, Sequence
 from pathlib import Path
 from typing import NamedTuple
@@ -28,6 +29,8 @@ PARTS = sorted(
 )
 """The names that select lines: those of parts, and of the two processes that have several."""
 OF_OTHERS = frozenset((processes.CONTAINERD, *processes.MEMBERS))
+CHATTER = re.compile(rb'time="[^"]*" level=(debug|info|warning) ')
+"""Most of containerd's lines: several for each container and image. They are shown only to who names containerd."""
 
 
 class Line(NamedTuple):
@@ -51,7 +54,8 @@ class Source:
     def lines(self, parts: Collection[str], since: str) -> Iterator[Line]:
         for time, part, text in self._attribution.lines(self._file.lines()):
             self._time = (others_time(text) or self._time) if self._process in OF_OTHERS else time
-            if self._time >= since and (not parts or part in parts or self._kind in parts):
+            wanted = (part in parts or self._kind in parts) if parts else not CHATTER.match(text)
+            if self._time >= since and wanted:
                 if head := part_logs.HEAD.match(text):
                     text = head[2] + b" " + text[head.end() :]
                 yield Line(self._time, part + self._suffix, text.decode(errors="replace").rstrip())

@@ -18,7 +18,8 @@ AT = "2020-01-01T10:00:0"
 FILES = {
     (0, "control-plane.log.1"): f"{AT}1.000Z I kube-apiserver a: first\n",
     (0, "control-plane.log"): f"{AT}4.000Z E kube-scheduler b: fourth\n    goes on\nlast words \x1b[2J\n",
-    (0, "containerd.log"): 'time="2020-01-01T11:00:02.123456789+01:00" level=info msg=second\n',
+    (0, "containerd.log"): 'time="2020-01-01T11:00:02.123456789+01:00" level=error msg=second\n'
+    'time="2020-01-01T11:00:02.2+01:00" level=info msg=chatter\n',
     (0, "etcd-2.log"): f'{{"level":"warn","ts":"{AT}5.000Z","msg":"fifth"}}\n',
     (0, "audit.log"): "{}\n",
     (1, "node.log"): f"{AT}3.000Z W kube-proxy c: third\n",
@@ -60,6 +61,15 @@ def test_lines_are_selected(config: ClusterConfig) -> None:
     assert shown(config, "node") == shown(config, "--node", "node-2") == [["kube-proxy@node-2", "W c: third"]]
     assert shown(config, "--tail", "2") == shown(config)[-2:]
     assert shown(config, "--since", "1h") == []
+
+
+def test_who_asks_for_nothing_in_particular_gets_a_screenful(config: ClusterConfig) -> None:
+    many = "".join(f"{AT}6.000Z I kubelet d: line {number}\n" for number in range(100))
+    (config.nodes[1].layout.logs / "node.log").write_text(many)
+    lines = [words[-1] for words in shown(config) if words]
+    assert lines[:20] == [f"I d: line {number}" for number in range(80, 100)] and "--tail 100" in lines[20]
+    assert len(shown(config, "kubelet")) == 100 and len(shown(config, "--tail", "-1")) == 106
+    assert "chatter" in str(shown(config, "containerd"))
 
 
 def test_no_line_is_lost_or_repeated_when_a_log_is_moved_aside(
