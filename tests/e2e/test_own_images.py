@@ -35,7 +35,9 @@ def listed(cluster: Cluster) -> dict[str, Any]:
     return {each["name"]: each for each in json.loads(cluster.navarch("image", "ls", "-o", "json").stdout)}
 
 
-def test_the_example_is_built_run_changed_and_removed(cluster: Cluster, namespace: str) -> None:
+def test_the_example_is_built_run_changed_and_removed(
+    cluster: Cluster, namespace: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     def build(*options: str) -> list[str]:
         """Returns the command in the last line."""
         done = cluster.navarch("image", "build", str(ROOT / "examples/hello"), *options)
@@ -46,7 +48,11 @@ def test_the_example_is_built_run_changed_and_removed(cluster: Cluster, namespac
             "exec", "-n", namespace, "deployment/hello", "--", "wget", "-qO-", "127.0.0.1:8080"
         ).stdout
 
-    cluster.kubectl(*build(), "-n", namespace)
+    lesson = {"current-context": "lesson", "contexts": [{"name": "lesson", "context": {"cluster": "practice"}}]}
+    (tmp_path / "lesson").write_text(json.dumps(lesson))
+    with monkeypatch.context() as during_a_lesson:
+        during_a_lesson.setitem(cluster.environment, "KUBECONFIG", f"{tmp_path / 'lesson'}:{cluster.kubeconfig}")
+        cluster.kubectl(*build(), "-n", namespace)
     wait_for("it answers", lambda: answer().startswith("Hello from hello-"))
     image = listed(cluster)["docker.io/library/hello:latest"]
     assert image["origin"] == "built" and image["pods"][0].startswith(f"{namespace}/hello-")

@@ -6,6 +6,7 @@ import json
 import os
 import pwd
 import re
+import shlex
 import shutil
 import sys
 import tempfile
@@ -13,6 +14,7 @@ from collections.abc import Generator, Sequence
 from contextlib import contextmanager, nullcontext
 from dataclasses import asdict
 from pathlib import Path
+from typing import NamedTuple
 
 import click
 
@@ -27,8 +29,9 @@ from navarch.cli.common import (
     printable,
 )
 from navarch.cli.verbs import VerbGroup
-from navarch.cluster import processes, state
+from navarch.cluster import kubeconfig, processes, state
 from navarch.cluster.adminapi import AdminApi
+from navarch.cluster.config import ClusterConfig
 from navarch.cluster.images import sources
 from navarch.machinery.image_names import normalised, parse, short
 from navarch.machinery.trees import get
@@ -169,8 +172,30 @@ def build(
             _load(nodes, buildah.archive(image), "built", short(image))
             _tell_of_other_machines(nodes)
     where = "the cluster's registry" if pushed else "the node" if len(nodes) == 1 else f"{len(nodes)} nodes"
+    kubectl = _kubectl_for(state.load(nodes[0].layout))
+    if kubectl.elsewhere:
+        where += f" of cluster {nodes[0].layout.name}.\nkubectl talks to another now ({kubectl.elsewhere}), so it needs --context"
     click.echo(f"{short(image)} is built, and is {'in' if pushed else 'on'} {where}. To run it:")
-    click.echo(f"  {_how_to_run(nodes[0], image, ports, pushed)}")
+    click.echo(f"  {_how_to_run(nodes[0], kubectl, image, ports, pushed)}")
+
+
+class _Kubectl(NamedTuple):
+    """How the user's kubectl gets to a cluster."""
+
+    command: str = "kubectl"
+    namespace: str = "default"
+    elsewhere: str = ""
+    """The current context, where that leads to another cluster, such as a lesson's."""
+
+
+def _kubectl_for(config: ClusterConfig | None) -> _Kubectl:
+    files = kubeconfig.merged_files()
+    if not config or not (context := kubeconfig.context_of(files, config)):
+        return _Kubectl()
+    namespace, current = context.namespace or "default", files["current-context"]
+    if context.name == current:
+        return _Kubectl(namespace=namespace)
+    return _Kubectl(f"kubectl --context {shlex.quote(context.name)}", namespace, current)
 
 
 def _label(text: str) -> str:
@@ -178,7 +203,7 @@ def _label(text: str) -> str:
     return re.sub(r"[^a-z0-9]+", "-", text.lower()).lstrip("0123456789-")[:50].rstrip("-") or "app"
 
 
-def _how_to_run(node: NodeConfig, image: str, ports: Sequence[int], pushed: bool) -> str:
+def _how_to_run(node: NodeConfig, kubectl: _Kubectl, image: str, ports: Sequence[int], pushed: bool) -> str:
     """Returns the command that restarts a Deployment of the image, or else one that creates it."""
     try:
         config = state.load(node.layout)
@@ -191,10 +216,10 @@ def _how_to_run(node: NodeConfig, image: str, ports: Sequence[int], pushed: bool
         if container := next((each for each in containers if each["image"] in spellings), None):
             if pushed and container["imagePullPolicy"] != "Always":
                 return "# nodes keep what they have under this tag: build with a new one, then kubectl set image"
-            namespace = f" -n {metadata['namespace']}" if metadata["namespace"] != "default" else ""
-            return f"kubectl rollout restart deployment/{metadata['name']}{namespace}"
+            namespace = f" -n {metadata['namespace']}" if metadata["namespace"] != kubectl.namespace else ""
+            return f"{kubectl.command} rollout restart deployment/{metadata['name']}{namespace}"
     named, port = _label(parse(image).path.rpartition("/")[2]), f" --port={ports[0]}" if ports else ""
-    return f"kubectl create deployment {named} --image={short(image).removesuffix(':latest')}{port}"
+    return f"{kubectl.command} create deployment {named} --image={short(image).removesuffix(':latest')}{port}"
 
 
 @command.command("ls", short_help="List the images that the nodes have.")
@@ -284,4 +309,4 @@ def registry_(name: str, state_root: Path, run_root: Path, port: int | None, use
         f"The registry is {image.partition('/')[0]}, for this machine and for the pods of all nodes. For example:"
     )
     click.echo(f"  docker push {image}    # podman and buildah need --tls-verify=false")
-    click.echo(f"  kubectl create deployment my-app --image={image}")
+    click.echo(f"  {_kubectl_for(config).command} create deployment my-app --image={image}")
