@@ -91,14 +91,19 @@ def _workload(subject: Subject) -> Finding | None:
 
 
 def _unclaimed(subject: Subject, pods: list[Obj]) -> list[Obj]:
-    """Leaves out the other parts of the same application: they share some labels, and have Services of their own."""
+    """Leaves out the other parts of the same application: they share some labels, and have Services of their own.
+
+    A Service that selects its own name has no typo there, so a like name with a Service of its own is another part too."""
     selector, others = subject.spec["selector"], list[Obj]()
     with suppress(Unknown):
         others = [each["spec"].get("selector") or {} for each in subject.facts.list(SERVICES, subject.namespace)]
 
     def is_sibling(labels: Mapping[str, str]) -> bool:
         scores = {pair[0] for key, value in selector.items() if (pair := _counterpart(key, value, labels))}
-        return {1.0, UNLIKE} <= scores and any(other and matches_labels(other, labels) for other in others)
+        is_other = {1.0, UNLIKE} <= scores or (
+            subject.name in selector.values() and subject.name not in labels.values()
+        )
+        return is_other and any(other and matches_labels(other, labels) for other in others)
 
     return [pod for pod in pods if not is_sibling(labels_of(pod))]
 

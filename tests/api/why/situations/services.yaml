@@ -25,6 +25,7 @@
 - {name: another part that has its Service is not offered, steps: [make: [pod/db, {metadata: {labels: {app: db, of: shop}}}], service: db, service: [x, {selector: {app: web, of: shop}}]],
    ask: svc/x, cause: "*which no pod has.", remedy: "*--show-labels"}
 - {name: a Service that only holds a name, steps: [service: [db, {selector: null, ports: null, clusterIP: None}]], ask: svc/db, finds: [only holds its name]}
+- {name: the pod of another Service is not offered, steps: [make: pod/app-1, service: app-1, service: app-2], ask: svc/app-2, cause: "Service app-2 selects app=app-2, which no pod has.", remedy: kubectl get pods -n $ns --show-labels}
 - {name: a namespace without pods, steps: [service: lonely], ask: svc/lonely, cause: "*namespace $ns has no pods.", remedy: start pods with the labels app=lonely}
 - {name: the pods are in another namespace, steps: [namespace: $ns-b, make: [pod/far, {metadata: {namespace: $ns-b}}], service: far], ask: svc/far, cause: "*the pods with app=far are in $ns-b.", remedy: make the Service in namespace $ns-b*}
 - {name: pods of other namespaces are not told to who may not see them, steps: [namespace: $ns-b, make: [pod/hid, {metadata: {namespace: $ns-b}}], service: hid], ask: svc/hid,
