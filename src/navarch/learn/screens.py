@@ -25,6 +25,18 @@ EDITOR = (
     "`kubectl edit` opens a text editor. If that is vi: press i, make your change, press Esc, and type `:wq` and Enter. "
     "`:q!` instead leaves without a change."
 )
+FORMS = {
+    "kubectl create rolebinding": "NAME --role=ROLE --user=USER",
+    "kubectl rollout restart": "deployment NAME",
+    "kubectl rollout resume": "deployment NAME",
+    "kubectl set env": "deployment NAME VARIABLE=VALUE",
+    "kubectl set image": "deployment NAME CONTAINER=IMAGE",
+    "kubectl set resources": "deployment NAME --requests=RESOURCE=AMOUNT",
+    "kubectl set selector": "service NAME LABEL=VALUE",
+    "kubectl set serviceaccount": "deployment NAME ACCOUNT",
+    "kubectl uncordon": "NODE",
+}
+"""A command that a text may name -> the rest of it. Typed alone, these give errors that tell a beginner nothing."""
 
 
 class Block(NamedTuple):
@@ -35,12 +47,17 @@ class Block(NamedTuple):
 
 
 def blocks(text: str) -> list[Block]:
-    """Splits a text. One that sends the learner into an editor also says how to get out of it."""
+    """Splits a text. It adds how to type a command that is only named, and how to get out of an editor."""
     found: list[Block] = []
     for kind, group in groupby(text.splitlines(), lambda line: line.startswith("  ") if line.strip() else None):
         lines = list(group)
         if kind is not None:
             found.append(Block(textwrap.dedent("\n".join(lines)), True) if kind else Block(" ".join(lines)))
+    found += [
+        Block(f"Type it like this, with your own words for those in capitals: `{command} {rest}`")
+        for command, rest in FORMS.items()
+        if f"`{command}`" in text
+    ]
     return [*found, Block(EDITOR)] if "kubectl edit" in text else found
 
 

@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+import re
+
 import msgspec
 import pytest
 
 from navarch.learn.lesson import BLANK, Lesson, exercise, lessons, repeated
 from navarch.learn.place import KINDS
+from navarch.learn.screens import blocks
 from navarch.machinery.yaml_text import parse_documents
 
 EXERCISES = [lesson for lesson in lessons() if lesson.cluster != "none"]
@@ -22,6 +25,13 @@ def test_seeds_reach_every_fault_and_leave_no_blank(lesson: Lesson) -> None:
         parts = [*each.setup, *each.faults[0].later, *each.goals]
         rest = msgspec.structs.replace(each, setup=[], goals=[])
         assert not BLANK.search(repr([rest, [repeated(part, part.each) for part in parts]]))
+
+
+@pytest.mark.parametrize("lesson", EXERCISES, ids=lambda lesson: lesson.name)
+def test_a_last_hint_that_names_a_command_shows_how_to_type_it(lesson: Lesson) -> None:
+    for fault in lesson.faults:
+        for command in re.findall(r"`(kubectl (?:set \w+|rollout \w+|create \w+|\w+))`", fault.hint):
+            assert any(f"`{command} " in block.text for block in blocks(fault.hint)), fault.hint
 
 
 @pytest.mark.parametrize("lesson", [each for each in EXERCISES if each.cluster == "real"], ids=lambda each: each.name)
