@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import os
+import resource
 import subprocess
 import sys
 import time
@@ -32,6 +33,8 @@ from navarch.node.preload import IMPORT_SECONDS
 
 KEPT_SECONDS = 7 * 24 * 3600
 """How long the layers of an image that has lost its name are kept for other builds."""
+MOST_FILES = 1024 * 1024
+"""The open files that buildah allows a step by default."""
 SHARED_CACHE = Path("/var/lib/containers")
 """Where buildah keeps notes on layers, whatever its storage is."""
 
@@ -65,7 +68,7 @@ class Builder:
                 self._take_from_node(base, say)
         command = [
             *self._command, "build", "--layers", "--force-rm", "--format", "docker", "--network", "host",
-            "--pull=missing", "--runtime", program("crun"), "--cgroup-manager", "cgroupfs",
+            "--pull=missing", "--runtime", program("crun"), "--cgroup-manager", "cgroupfs", *_limits(),
             *(f"--build-arg={name}={value}" for name, value in build.arguments.items()), *build.options,
             "--file", str(build.dockerfile), "--tag", build.image, str(build.context),
         ]  # fmt: skip
@@ -132,6 +135,17 @@ class Builder:
         if done.returncode:
             raise ClusterError(f"buildah {words[0]}: {done.stderr.strip()}")
         return done.stdout
+
+
+def _limits() -> list[str]:
+    """Returns options that keep a build within this process's limits. buildah would raise them, which root in a container may not."""
+    options: list[str] = []
+    usual = {"nofile": MOST_FILES, "nproc": int(Path("/proc/sys/kernel/pid_max").read_text())}
+    for name, which in (("nofile", resource.RLIMIT_NOFILE), ("nproc", resource.RLIMIT_NPROC)):
+        hard = resource.getrlimit(which)[1]
+        most = usual[name] if hard == resource.RLIM_INFINITY else min(hard, usual[name])
+        options.append(f"--ulimit={name}={most}:{most}")
+    return options
 
 
 @contextmanager
