@@ -69,6 +69,7 @@ def test_the_solution_repairs_the_fault(learner: Learner, lesson: str, seed: int
 @pytest.mark.parametrize(
     ("lesson", "line", "said"),
     [
+        ("deployments", "kubectl set selector service app-6-3 app=app-1-1", "no longer leads to"),
         ("rollouts", "kubectl delete deployment shop", "There is no Deployment shop"),
         ("rollouts", "kubectl scale deployment shop --replicas=0", "asks for 0 pods"),
         ("rollouts", "kubectl rollout undo deployment/shop", "not at VERSION=2"),

@@ -38,6 +38,11 @@ setup:
       spec: {selector: {app: app-{{machine}}-{{slot}}}, ports: [{port: 80}]}
 goals:
   - {goal: runs, deployment: "app-{{machine}}-{{slot}}", each: *all}
+  - goal: has
+    object: "service/app-{{machine}}-{{slot}}"
+    fields: {spec: {selector: {app: "app-{{machine}}-{{slot}}"}}}
+    otherwise: "Service app-{{machine}}-{{slot}} no longer leads to the pods with the label app=app-{{machine}}-{{slot}}."
+    each: *all
   - {goal: empty, node: "node-{{m}}"}
 hints:
   - |
