@@ -23,7 +23,7 @@ For what an application prints, type: kubectl logs POD"""
 
 
 def _parts(ctx: click.Context, param: click.Parameter, words: tuple[str, ...]) -> tuple[str, ...]:
-    """Whoever names something that is no part probably means an application."""
+    """Checks the names of parts. An unknown one probably means an application, so the error names `kubectl logs`."""
     if wrong := [word for word in words if word not in PARTS]:
         raise click.UsageError(
             f"{wrong[0]} is none of the cluster's own parts: {', '.join(PARTS)}.\n"

@@ -31,7 +31,7 @@ _BY_SERVICE = "alb-service"
 
 
 class Asked(NamedTuple):
-    """What the objects of one key ask for."""
+    """The load balancer that the objects of one key ask for."""
 
     members: Sequence[Obj] = ()
     leaving: Sequence[Obj] = ()
@@ -72,7 +72,7 @@ class Front(Protocol):
 
 
 class Applied(NamedTuple):
-    """What AWS has. Times are monotonic."""
+    """The load balancer as it was last applied to AWS. Times are monotonic."""
 
     wanted: Wanted | None = None
     """None after a failure."""

@@ -1,4 +1,4 @@
-"""What an Application Load Balancer is to be. Ingresses and Gateways both become this; `stack.py` makes it so."""
+"""The wanted state of an Application Load Balancer. Ingresses and Gateways both become this; `stack.py` makes it so."""
 
 from __future__ import annotations
 

@@ -65,7 +65,7 @@ def shape_of(wanted: model.Wanted, owner: Owner, around: Surroundings) -> Shape:
 
 
 def _group_name(backend: model.Backend, owner: Owner) -> str:
-    """What cannot be changed in a target group is in its name."""
+    """Names a target group, with a digest of the settings that AWS cannot change in place."""
     fixed = digest(backend.owner, backend.service, backend.port, backend.node_port, backend.protocol, backend.version)
     return f"k8s-{backend.service.name.replace('-', '')[:7]}-{owner.mark}-{fixed[:9]}"
 
@@ -89,7 +89,7 @@ def _target_group(backend: model.Backend, targets: frozenset[model.Target], arou
 
 
 def _listener(listener: model.Listener, names: Names) -> Listener:
-    """Of rules with the same conditions only the first could ever count."""
+    """Builds a listener. Where rules have the same conditions, it keeps the first, since no other could match."""
     made: dict[str, ListenerRule] = {}
     for each in listener.rules:
         conditions = _conditions(each.conditions)

@@ -36,7 +36,7 @@ PLACING = frozenset(("create_load_balancer", "set_subnets"))
 
 
 class Kept(NamedTuple):
-    """What a Service had when its last call succeeded."""
+    """A Service's resources in AWS, as of its last successful call."""
 
     key: Key
     found: Found

@@ -45,7 +45,7 @@ ONLY_CLASSIC = (
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Surroundings:
-    """What a load balancer depends on, besides its Service."""
+    """The facts of cluster and network that a load balancer depends on, besides its Service."""
 
     cluster: str
     vpc: str
