@@ -23,7 +23,7 @@ from navarch.cluster.backup.repository import Manifest, Repository
 from navarch.cluster.backup.revocations import later_lists
 from navarch.cluster.backup.sealing import Key
 from navarch.cluster.backup.storage import Folder
-from navarch.cluster.errors import ClusterError
+from navarch.cluster.errors import ClusterError, FormatError
 from navarch.history.config import HistoryConfig
 from navarch.history.recorder import Recorder
 from navarch.machinery.clock import RealWorld
@@ -187,9 +187,9 @@ def test_no_server_starts_on_a_restore_that_broke_off(backups: Backups, copy: Pr
         patch.setattr(Path, "rename", failing)
         with pytest.raises(OSError, match="the disk fails"):
             backups.run("restore", "--data-dir", folder, "--replace")
-    with pytest.raises(data_format.FormatError, match="has not ended"):
+    with pytest.raises(FormatError, match="has not ended"):
         data_format.prepare(folder)
-    with pytest.raises(data_format.FormatError, match="has not ended"):
+    with pytest.raises(FormatError, match="has not ended"):
         backups.run("create", "--data-dir", folder)
     backups.run("restore", "--data-dir", folder)
     data_format.prepare(folder)

@@ -21,6 +21,7 @@ from navarch import __version__
 from navarch.cli.common import existing
 from navarch.cluster import data_format, state
 from navarch.cluster.certificates import Authority
+from navarch.cluster.errors import FormatError
 from navarch.node.layout import MachineLayout
 
 KEPT = sorted((Path(__file__).parents[1] / "data").glob("format-*"))
@@ -115,7 +116,7 @@ def test_a_folder_goes_back_to_the_format_before_as_it_was(tmp_path: Path) -> No
         data_format.roll_back(tmp_path, 2)
         data_format.roll_back(tmp_path, 2)  # as after a crash
         assert (data_format.check(tmp_path), changes()) == (2, before)
-    with pytest.raises(data_format.FormatError, match="no way back to format 1"):
+    with pytest.raises(FormatError, match="no way back to format 1"):
         data_format.roll_back(tmp_path, 1)
 
 

@@ -10,16 +10,16 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, TypeVar
 
 import click
-from click.shell_completion import CompletionItem
 
 from navarch.api import releases
-from navarch.cli.parameters import Duration, OwnAddresses
 from navarch.cluster.errors import ClusterError
 from navarch.history.config import DEFAULT_MEGABYTES, DEFAULT_SECONDS
 from navarch.machinery.types import Obj
 from navarch.node.layout import DEFAULT_NAME, RUN_ROOT, STATE_ROOT, MachineLayout
 
 if TYPE_CHECKING:  # `why` has 100 ms, and reads no cluster's files
+    from click.shell_completion import CompletionItem
+
     from navarch.cluster.config import ClusterConfig
     from navarch.node.config import NodeConfig
 
@@ -78,6 +78,8 @@ def number_option(function: F) -> F:
 
 def machine_options(function: F) -> F:
     """The options of `up` and `join` that concern this machine alone."""
+    from navarch.cli.parameters import OwnAddresses
+
     for option in (
         click.option("--retain", is_flag=True, help="Keep what there is of a first start that fails."),
         click.option(
@@ -108,6 +110,8 @@ def machine_options(function: F) -> F:
 
 def history_options(function: F) -> F:
     """The budget of the log of changes."""
+    from navarch.cli.parameters import Duration
+
     for option in (
         click.option(
             "--history-size",
@@ -321,6 +325,8 @@ class KubernetesVersion(click.ParamType[str]):
             self.fail(str(error), param, ctx)
 
     def shell_complete(self, ctx: click.Context, param: click.Parameter, incomplete: str) -> list[CompletionItem]:
+        from click.shell_completion import CompletionItem
+
         return [CompletionItem(release) for release in releases.VERSIONS if release.startswith(incomplete)]
 
 

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-import difflib
 import errno
+import gc
 import importlib
 import os
 import sys
@@ -12,7 +12,7 @@ from typing import Any
 import click
 
 from navarch import KUBERNETES_VERSION, __version__
-from navarch.cluster.data_format import FormatError
+from navarch.cluster.errors import FormatError
 
 SECTIONS = {
     "Clusters": {
@@ -93,7 +93,9 @@ class LazyGroup(click.Group):
         try:
             return super().resolve_command(ctx, args)
         except click.UsageError as error:
-            similar = difflib.get_close_matches(args[0], self.list_commands(ctx), 1)
+            from difflib import get_close_matches
+
+            similar = get_close_matches(args[0], self.list_commands(ctx), 1)
             if not similar:
                 raise
             raise click.UsageError(f"{error.message} Did you mean '{similar[0]}'?", error.ctx) from None
@@ -146,6 +148,8 @@ def main() -> None:
             raise
         click.echo(f"Error: {_told(error)}", err=True)
         sys.exit(1)
+    finally:
+        gc.freeze()  # else Python searches all that was imported for garbage before it ends, which takes 15 ms
 
 
 def _told(error: OSError) -> str:

@@ -19,7 +19,17 @@ from navarch.api import features
 from navarch.apiserver.config import ApiServerConfig
 from navarch.apiserver.outbound.reverse_proxy import KubeletAccess
 from navarch.apiserver.server import ApiServer
-from navarch.cluster import hardening, kubeconfig, listen_address, pki, planes, processes, rotation, state, twin
+from navarch.cluster import (
+    hardening,
+    kubeconfig_copies,
+    listen_address,
+    pki,
+    planes,
+    processes,
+    rotation,
+    state,
+    twin,
+)
 from navarch.cluster.addons import classes, objects
 from navarch.cluster.addons.kubeadm_config import KubeadmConfig
 from navarch.cluster.apiserver_files import AccessFiles, with_front_proxy
@@ -197,7 +207,7 @@ class ControlPlaneProcess:
     async def _keep_fresh(self, api: ApiProcess, plane: ControlPlane, settings: KubeadmConfig) -> None:
         node = self._config.nodes[0]
         with contextlib.suppress(OSError, ValueError):  # the start may have renewed it; the next round says what fails
-            await asyncio.to_thread(kubeconfig.renew_copies, self._config, pki.admin_kubeconfig(self._config))
+            await asyncio.to_thread(kubeconfig_copies.renew, self._config, pki.admin_kubeconfig(self._config))
         while True:
             renumbered = renumbering.wait(node, await asyncio.to_thread(node.addresses), self._world)
             with contextlib.suppress(TimeoutError):

@@ -14,6 +14,7 @@ from pathlib import Path
 from typing import Any
 
 from navarch import __version__
+from navarch.cluster.errors import FormatError
 from navarch.host.files import write_atomically
 
 CURRENT = 3
@@ -67,10 +68,6 @@ ROLLBACKS: Mapping[int, Callable[[Path], None]] = {2: _drop_checksums}
 """Format -> brings a folder back to it from the next one."""
 MIGRATIONS: Mapping[int, Callable[[Path], None]] = {1: _separate_nodes, 2: _add_checksums}
 """Format -> brings a folder from it to the next one. After a crash a step runs again, on what it has changed already."""
-
-
-class FormatError(Exception):
-    """This Navarch cannot use a data folder; the message says why and what to do."""
 
 
 def check(folder: Path) -> int:

@@ -3,10 +3,6 @@
 from __future__ import annotations
 
 import base64
-import copy
-import hashlib
-import json
-import logging
 import os
 import pwd
 from pathlib import Path
@@ -14,18 +10,12 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 import yaml
 
-from navarch.host.files import exclusively, write_atomically, write_if_changed
-from navarch.machinery.authorities import with_renewed
 from navarch.machinery.types import Obj
 from navarch.node.layout import DEFAULT_NAME
 
 if TYPE_CHECKING:
     from navarch.cluster.config import ClusterConfig
 
-log = logging.getLogger(__name__)
-
-COPIES = "kubeconfigs.json"
-"""Lists the files that have the administrator's certificate, each with a digest of the key that it was given."""
 AUTHORITY = "certificate-authority-data"
 SECTIONS = ("clusters", "users", "contexts")
 FORK = "-fork."
@@ -111,7 +101,7 @@ def merged_files() -> Obj:
     merged: Obj = {section: [] for section in SECTIONS} | {"current-context": ""}
     for path in user_files():
         try:
-            content = _read(path)
+            content = read(path)
         except (OSError, ValueError):
             continue
         merged["current-context"] = merged["current-context"] or content.get("current-context") or ""
@@ -201,74 +191,25 @@ def _with_previous(entry: Obj, previous: str) -> Obj:
 def add_to_user_file(config: ClusterConfig, admin: Obj) -> Path:
     """Merges the cluster's admin kubeconfig into the user's file; returns its path."""
     path = user_file()
-    own, existing = renamed(admin, context_name(config)), _read(path)
+    own, existing = renamed(admin, context_name(config)), read(path)
     for entry in existing.get("contexts") or []:
         if entry.get("name") == own["current-context"] and (namespace := entry["context"].get("namespace")):
             own["contexts"][0]["context"]["namespace"] = namespace
-    _write(path, merge(existing, own))
+    write(path, merge(existing, own))
     return path
 
 
 def add_context(own: Obj) -> None:
     """Merges a kubeconfig into the user's file, whose current context stays."""
     path = user_file()
-    existing = _read(path)
-    _write(path, merge(existing, own) | {"current-context": existing.get("current-context") or ""})
+    existing = read(path)
+    write(path, merge(existing, own) | {"current-context": existing.get("current-context") or ""})
 
 
 def use_context(own: Obj) -> None:
     """Merges a kubeconfig into the user's file and makes its context the current one, until it is removed."""
     path = user_file()
-    _write(path, merge(_read(path), own))
-
-
-def remember_copy(config: ClusterConfig, path: Path, admin: Obj) -> None:
-    """Notes that the file has got this kubeconfig, so that it gets the next one, too."""
-    with exclusively(config.pki):
-        _save_copies(config, _copies(config) | {str(path.absolute()): _key_digest(admin["users"][0])})
-
-
-def renew_copies(config: ClusterConfig, admin: Obj) -> None:
-    """Gives the present certificates to the files that `up` wrote to. One that cannot be written is tried again next time."""
-    with exclusively(config.pki):
-        copies = _copies(config)
-        for path, digest in copies.items():
-            try:
-                if _renew_copy(Path(path), digest, admin):
-                    copies[path] = _key_digest(admin["users"][0])
-            except (OSError, ValueError, LookupError, TypeError, AttributeError) as error:
-                log.warning("%s is not renewed: %s", path, type(error).__name__)  # its text may quote a key
-        _save_copies(config, copies)
-
-
-def _renew_copy(path: Path, digest: str, admin: Obj) -> bool:
-    """Only a file that still has the key gets the next one: by now the path may be somebody else's."""
-    before: Obj = _read(path) if path.is_file() else {}
-    content = copy.deepcopy(before)
-    users = [entry for entry in content.get("users") or [] if _key_digest(entry) == digest]
-    if not users:
-        return False
-    for entry in users:
-        entry["user"].update(admin["users"][0]["user"])
-    authority = base64.b64decode(admin["clusters"][0]["cluster"][AUTHORITY])
-    for cluster in (entry["cluster"] for entry in content["clusters"] if entry["cluster"].get(AUTHORITY)):
-        cluster[AUTHORITY] = base64.b64encode(with_renewed(base64.b64decode(cluster[AUTHORITY]), authority)).decode()
-    if content != before:
-        _write(path, content)
-    return True
-
-
-def _key_digest(user: Obj) -> str:
-    return hashlib.sha256((user.get("user") or {}).get("client-key-data", "").encode()).hexdigest()
-
-
-def _copies(config: ClusterConfig) -> dict[str, str]:
-    file = config.layout.state / COPIES
-    return json.loads(file.read_bytes()) if file.exists() else {}
-
-
-def _save_copies(config: ClusterConfig, copies: dict[str, str]) -> None:
-    write_if_changed(config.layout.state / COPIES, json.dumps(copies).encode())
+    write(path, merge(read(path), own))
 
 
 def remove_from_user_file(config: ClusterConfig) -> None:
@@ -283,9 +224,9 @@ def remove_from_user_file(config: ClusterConfig) -> None:
 def remove_context(name: str) -> None:
     """Takes a context out of every file of the user's that has it."""
     for path in user_files():
-        existing = _read(path)
+        existing = read(path)
         if any(entry.get("name") == name for section in SECTIONS for entry in existing.get(section) or []):
-            _write(path, without(existing, name))
+            write(path, without(existing, name))
 
 
 def renamed(kubeconfig: Obj, name: str) -> Obj:
@@ -299,7 +240,7 @@ def renamed(kubeconfig: Obj, name: str) -> Obj:
     }
 
 
-def _read(path: Path) -> Obj:
+def read(path: Path) -> Obj:
     """Raises ValueError for what is not a kubeconfig."""
     try:
         loaded: Any = yaml.load(path.read_bytes(), Loader=getattr(yaml, "CSafeLoader", yaml.SafeLoader))
@@ -312,8 +253,10 @@ def _read(path: Path) -> Obj:
     return loaded or {}
 
 
-def _write(path: Path, content: Obj) -> None:
+def write(path: Path, content: Obj) -> None:
     """The file keeps its owner; a new one in the home of the person behind sudo is that person's."""
+    from navarch.host.files import write_atomically  # lazily: most commands only read
+
     path = path.resolve()  # dotfiles are often links
     made = not path.parent.exists()
     owner = (found.st_uid, found.st_gid) if (found := _stat(path)) else _owner()

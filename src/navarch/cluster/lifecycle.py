@@ -12,6 +12,7 @@ from navarch.cluster import (
     data_format,
     etcd_members,
     kubeconfig,
+    kubeconfig_copies,
     listen_address,
     local_nodes,
     options,
@@ -136,7 +137,7 @@ def up(config: ClusterConfig, progress: Progress, through: Sequence[str] = ()) -
     with progress.step("kubeconfig") as step:
         admin = pki.admin_kubeconfig(config)
         path = kubeconfig.add_to_user_file(config, admin)
-        kubeconfig.remember_copy(config, path, admin)
+        kubeconfig_copies.remember(config, path, admin)
         step.notes.append(f"context {kubeconfig.context_name(config)} in {path}")
 
 

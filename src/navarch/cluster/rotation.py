@@ -10,7 +10,7 @@ from cryptography import x509
 from cryptography.hazmat.primitives.serialization import Encoding
 
 from navarch.client.resources import CONFIG_MAPS
-from navarch.cluster import kubeconfig, pki
+from navarch.cluster import kubeconfig_copies, pki
 from navarch.cluster.adminapi import AdminApi
 from navarch.cluster.config import ClusterConfig
 from navarch.cluster.errors import ClusterError
@@ -25,7 +25,7 @@ UNDER_WAY_SECONDS = 60
 def renew(config: ClusterConfig, renewal: pki.Renewal) -> None:
     """Renews what is due, also in the kubeconfigs that `up` wrote to. Raises OSError and ValueError."""
     pki.ensure(config, renewal)
-    kubeconfig.renew_copies(config, pki.admin_kubeconfig(config))
+    kubeconfig_copies.renew(config, pki.admin_kubeconfig(config))
 
 
 def files(config: ClusterConfig) -> dict[str, Path]:

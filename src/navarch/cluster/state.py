@@ -18,7 +18,7 @@ from typing import Any
 from navarch.api import releases
 from navarch.cluster import data_format, ranges
 from navarch.cluster.config import LOOPBACK, ClusterConfig
-from navarch.cluster.errors import ClusterError
+from navarch.cluster.errors import ClusterError, FormatError
 from navarch.host import config_file, hostname, ports
 from navarch.host.files import private_folder
 from navarch.kubelet.cgroup_tree import CGROUPFS
@@ -132,7 +132,7 @@ def _readable(place: MachineLayout) -> list[ClusterConfig | NodeConfig]:
     """Returns what is kept under the same roots. A folder that cannot be read is not the others' trouble."""
     found: list[ClusterConfig | NodeConfig | None] = []
     for each in places(place):
-        with suppress(data_format.FormatError, config_file.DamagedError):
+        with suppress(FormatError, config_file.DamagedError):
             found.append(load(each) or joined(each))
     return [each for each in found if each]
 

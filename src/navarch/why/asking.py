@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
-from difflib import get_close_matches
 from urllib.parse import quote
 
 from navarch.client import resources
@@ -119,5 +118,7 @@ def not_found(resource: Resource, kind: str, name: str, namespace: str, fetch: F
 
 def nearest(word: str, known: Iterable[str]) -> str:
     """Returns the name that a word most resembles or begins; empty where there is none."""
+    from difflib import get_close_matches
+
     names = sorted(set(known) - {word})
     return next(iter(get_close_matches(word, names, 1, 0.65) or [n for n in names if n.startswith(f"{word}-")]), "")

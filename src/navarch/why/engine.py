@@ -5,7 +5,6 @@ A check is a pure function of `Facts`. Where it wants one that is not there yet,
 
 from __future__ import annotations
 
-import logging
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from itertools import groupby
@@ -21,7 +20,6 @@ from navarch.machinery.types import Obj
 T = TypeVar("T")
 ODD_OBJECT = (ArithmeticError, AttributeError, LookupError, TypeError, ValueError)
 """What a check raises over an object that nobody has foreseen. Its writer must not keep others from their answers."""
-log = logging.getLogger(__name__)
 
 
 class Finding(NamedTuple):
@@ -108,7 +106,9 @@ def run(
             except Unknown as unknown:
                 found.append(Finding("unknown", str(unknown)))
             except ODD_OBJECT as error:
-                log.debug("the check %s has failed", name, exc_info=True)
+                import logging  # lazily: a command that only asks the server has no use for it
+
+                logging.getLogger(__name__).debug("the check %s has failed", name, exc_info=True)
                 found.append(Finding("unknown", f"this check cannot make sense of what it has read: {error!r:.200}"))
             yield from (finding.harmless()._replace(check=name) for finding in found)
             break

@@ -25,7 +25,7 @@ from navarch.client.http import HttpClient
 from navarch.client.informer import InformerFactory
 from navarch.client.kubeconfig import load
 from navarch.client.resources import CONFIG_MAPS, INGRESSES, NODES, ROLE_BINDINGS, SECRETS
-from navarch.cluster import kubeconfig, pki, rotation, state
+from navarch.cluster import kubeconfig, kubeconfig_copies, pki, rotation, state
 from navarch.cluster.addons.objects import ADDON_MANAGER, INGRESS_USER, publish
 from navarch.cluster.certificates import YEAR_SECONDS, Authority
 from navarch.cluster.config import LOOPBACK, ClusterConfig
@@ -114,7 +114,7 @@ async def running(folder: Path, world: Calendar) -> AsyncGenerator[Cluster]:
         await publish(api.server.system, config.spec)
         state.save(config := replace(config, api_port=api.port))
         admin = pki.admin_kubeconfig(config)
-        kubeconfig.remember_copy(config, kubeconfig.add_to_user_file(config, admin), admin)
+        kubeconfig_copies.remember(config, kubeconfig.add_to_user_file(config, admin), admin)
         plane = ControlPlane(api.server)
         stack.push_async_callback(plane.stop)
         approver = ServingApprovingController(lambda: Reserved("first", (), ()))
@@ -304,7 +304,7 @@ def test_only_an_authority_itself_can_renew_it() -> None:
 def test_a_file_without_the_last_key_does_not_get_the_next(tmp_path: Path) -> None:
     config = ClusterConfig(layout=MachineLayout(state_root=tmp_path), node_ips=("192.0.2.1",))
     paths, admin = pki.ensure(config), pki.admin_kubeconfig(config)
-    kubeconfig.remember_copy(config, file := kubeconfig.add_to_user_file(config, admin), admin)
+    kubeconfig_copies.remember(config, file := kubeconfig.add_to_user_file(config, admin), admin)
     planted = file.read_text().replace(admin["users"][0]["user"]["client-key-data"], "AAAA")
     for text in (planted, "users: [1]", "{"):
         file.write_text(text)

@@ -159,7 +159,8 @@ def test_the_command_loads_no_checks_and_nothing_heavy(shop: Cluster) -> None:
     words = [sys.executable, "-c", code, "why", "deploy/web"]
     said = subprocess.run(words, env={"KUBECONFIG": str(shop.kubeconfig)}, capture_output=True, text=True, check=True)
     assert said.stdout.startswith(CAUSE)
-    assert not {"asyncio", "cryptography", "msgspec", "navarch.why.explain"} & set(said.stdout.split())
+    heavy = {"asyncio", "cryptography", "logging", "msgspec", "subprocess", "tempfile", "navarch.why.explain"}
+    assert not heavy & set(said.stdout.split())
 
 
 # -- the endpoint

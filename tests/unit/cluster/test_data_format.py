@@ -9,7 +9,7 @@ import pytest
 
 from navarch import __version__
 from navarch.cluster import data_format
-from navarch.cluster.data_format import FormatError
+from navarch.cluster.errors import FormatError
 from navarch.store.sqlitefile import exclusive
 
 
@@ -81,5 +81,5 @@ def test_a_number_that_no_format_can_have_is_refused(tmp_path: Path, number: str
 
 def test_nobody_is_sent_to_the_version_that_they_have(tmp_path: Path) -> None:
     (tmp_path / data_format.FILE).write_text(f'{{"format": 99, "since": "{__version__}"}}')
-    with pytest.raises(data_format.FormatError, match="Use a later build"):
+    with pytest.raises(FormatError, match="Use a later build"):
         data_format.check(tmp_path)

@@ -19,7 +19,7 @@ from navarch.client.interface import Client
 from navarch.client.resources import CONFIG_MAPS
 from navarch.cluster import state
 from navarch.cluster.config import ClusterConfig
-from navarch.cluster.data_format import FormatError
+from navarch.cluster.errors import FormatError
 from navarch.host import config_file
 from navarch.machinery.clock import World
 from navarch.machinery.errors import StatusError
