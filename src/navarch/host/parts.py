@@ -59,7 +59,7 @@ def read(folder: Path, process: str) -> Record | None:
 
 
 async def ask(folder: Path, process: str, question: str, seconds: float) -> Any:
-    """Returns a process's answer to `use` or `restart PART`; None where none comes."""
+    """Returns a process's answer to `ping`, `use` or `restart PART`; None where none comes."""
     with suppress(OSError, ValueError):
         async with asyncio.timeout(seconds):
             reader, writer = await asyncio.open_unix_connection(str(folder / f"{process}.sock"))
@@ -69,6 +69,13 @@ async def ask(folder: Path, process: str, question: str, seconds: float) -> Any:
             finally:
                 writer.close()
     return None
+
+
+async def is_silent(folder: Path, process: str, seconds: float) -> bool:
+    """Whether a process has a socket, and leaves two questions there unanswered. One may time out because the asker was held up."""
+    return (folder / f"{process}.sock").is_socket() and not (
+        await ask(folder, process, "ping", seconds) or await ask(folder, process, "ping", seconds)
+    )
 
 
 class Parts:
@@ -119,7 +126,7 @@ class Parts:
         try:
             with suppress(OSError, ValueError):
                 verb, _, part = (await reader.readline()).decode().strip().partition(" ")
-                answer = await self._restart(part) if verb == "restart" else await self._use()
+                answer = verb == "ping" or await (self._restart(part) if verb == "restart" else self._use())
                 if not writer.is_closing():
                     writer.write(f"{json.dumps(answer)}\n".encode())
         finally:

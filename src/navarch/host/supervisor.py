@@ -57,6 +57,12 @@ class Process:
         process = Process.of(int(pid))
         return process if process and process.start_time == start_time else None
 
+    def is_stopped(self) -> bool:
+        """Whether a signal or a debugger holds it."""
+        with contextlib.suppress(OSError):
+            return Path(f"/proc/{self.pid}/stat").read_text().rpartition(")")[2].split()[0] in "Tt"
+        return False
+
     def age(self) -> float:
         """Returns the seconds since it started."""
         return time.clock_gettime(time.CLOCK_BOOTTIME) - int(self.start_time) / os.sysconf("SC_CLK_TCK")

@@ -23,6 +23,8 @@ from navarch.node.part_status import NODE, Place, Seen, place_of
 
 USE_SECONDS = 2.0
 STOP_SECONDS = 20.0
+PROBE_SECONDS, ANSWER_SECONDS = 10.0, 5.0
+"""The pause between probes of the other processes, and how long each has for an answer."""
 
 
 class MachineParts:
@@ -32,13 +34,18 @@ class MachineParts:
         self._layout, self._pods, self._planes = layout, pods, planes
         self._changed: Callable[[], None] = lambda: None
         self._watch: FolderWatch | None = None
+        self._probing: asyncio.Task[None] | None = None
+        self._hanging: set[Process] = set()
         self.seen: dict[Place, Seen] = {}
 
     async def start(self) -> None:
         self._watch = FolderWatch(self._layout.run, self._look)
         self._look()
+        self._probing = asyncio.create_task(self._probe())
 
     async def stop(self) -> None:
+        if self._probing:
+            self._probing.cancel()
         if self._watch:
             self._watch.close()
 
@@ -47,9 +54,25 @@ class MachineParts:
 
     def _look(self) -> None:
         """The end of a process shows when the supervisor writes the pid of the next."""
-        if (seen := dict(self._find())) != self.seen:
+        seen = {place: each._replace(hangs=each.process in self._hanging) for place, each in self._find()}
+        if seen != self.seen:
             self.seen = seen
             self._changed()
+
+    async def _probe(self) -> None:
+        """Finds the processes that hang. If this one does, the controller of nodes says so of its pods."""
+        while True:
+            await asyncio.sleep(PROBE_SECONDS)
+            ready = {place.process: seen for place, seen in self.seen.items() if seen.lives and seen.run.ready}
+            ready.pop(NODE, None)
+            found = await asyncio.gather(*(self._hangs(name, seen) for name, seen in ready.items()))
+            hanging = {seen.process for seen, hangs in zip(ready.values(), found, strict=True) if hangs}
+            if hanging != self._hanging:
+                self._hanging = hanging
+                self._look()
+
+    async def _hangs(self, process: str, seen: Seen) -> bool:
+        return seen.process.is_stopped() or await parts.is_silent(self._layout.run, process, ANSWER_SECONDS)
 
     def _find(self) -> Iterator[tuple[Place, Seen]]:
         for file in self._layout.run.glob("*.pid" if self._planes else f"{NODE}.pid"):
@@ -70,9 +93,8 @@ class MachineParts:
         """Ends a run, unless it is over: alone where the part can do that, and else with its process."""
         seen, folder = self.seen.get(place), self._layout.run
         if seen and seen.id == run:
-            if not (
-                seen.main and await parts.ask(folder, place.process, f"restart {place.part}", parts.RESTART_SECONDS)
-            ):
+            answers = seen.main and not seen.hangs
+            if not (answers and await parts.ask(folder, place.process, f"restart {place.part}", parts.RESTART_SECONDS)):
                 await _end(seen.process, place.process == NODE)
             self._look()
 
@@ -122,7 +144,7 @@ class MachineParts:
 
 
 def _member(process: Process, before: Seen | None) -> Seen:
-    """Returns the run of a member of etcd, which keeps no record: it counts as ready while it lives."""
+    """Returns the run of a member of etcd, which keeps no record: it counts as ready from its start."""
     started = time.time() - process.age()
     return Seen(process, Run(1, started, before.run.started if before else 0.0, ready=True), True, "")
 

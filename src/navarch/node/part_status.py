@@ -44,6 +44,7 @@ class Seen(NamedTuple):
     lives: bool
     main: str
     """The main part of its process; empty where the process is another program than Navarch."""
+    hangs: bool = False
 
     @property
     def id(self) -> str:
@@ -126,7 +127,7 @@ def _container_status(pod: Obj, seen: Seen) -> Obj:
         "image": container["image"],
         "imageID": f"navarch-{__version__}" if seen.main else "",
         "containerID": seen.id,
-        "ready": seen.lives and seen.run.ready,
+        "ready": seen.lives and seen.run.ready and not seen.hangs,
         "started": seen.lives,
         "restartCount": restarts,
         "state": {"running": {"startedAt": started}} if seen.lives else {"waiting": waiting},

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import signal
+import socket
 import subprocess
 import sys
 from collections.abc import AsyncGenerator, AsyncIterator, Iterator
@@ -24,12 +26,12 @@ from navarch.cluster.addons.daemon_sets import AddonDaemonSetController, daemon_
 from navarch.cluster.addons.objects import ADDON_MANAGER, publish
 from navarch.controlloop.loop import ControllerLoop
 from navarch.host import config_file
-from navarch.host.parts import Record, Run
+from navarch.host.parts import Parts, Record, Run
 from navarch.host.supervisor import Process
 from navarch.machinery.errors import StatusError
 from navarch.machinery.trees import get
 from navarch.machinery.types import GroupResource, Key, Obj
-from navarch.node import part_pods
+from navarch.node import machine_parts, part_pods
 from navarch.node.layout import MachineLayout
 from navarch.node.machine_parts import MachineParts
 from navarch.node.part_status import NODE as OF_NODE
@@ -113,6 +115,37 @@ async def test_a_mirror_follows_its_part(server: ApiServer, plane: subprocess.Po
 
         (tmp_path / "control-plane-2.pid").unlink()
         await until("the pod of a control plane that was taken away goes", lambda: not mirror(server))
+
+
+@on_linux
+async def test_a_part_is_not_ready_while_its_process_hangs(
+    server: ApiServer,
+    plane: subprocess.Popen[bytes],
+    tmp_path_factory: pytest.TempPathFactory,
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    async def is_ready(wanted: bool) -> None:
+        await until(f"ready is {wanted}", lambda: shown(mirror(server)).get("ready") is wanted)
+
+    monkeypatch.setattr(machine_parts, "PROBE_SECONDS", 0.01)
+    monkeypatch.setattr(machine_parts, "ANSWER_SECONDS", 0.1)
+    folder = tmp_path_factory.mktemp("run")  # a socket's path is short
+    answering = Parts(folder, "control-plane-2", ["kube-apiserver"], {})
+    record(folder, plane.pid, Run(1, 0.0, ready=True))
+    async with node(server, folder):
+        await is_ready(True)
+        plane.send_signal(signal.SIGSTOP)
+        await is_ready(False)
+        plane.send_signal(signal.SIGCONT)
+        await is_ready(True)
+        with socket.socket(socket.AF_UNIX) as silent:
+            silent.bind(str(folder / "control-plane-2.sock"))
+            silent.listen()
+            await is_ready(False)
+        await answering.start()
+        await is_ready(True)
+        answering.stop()
+    assert shown(mirror(server))["restartCount"] == 0
 
 
 @on_linux
