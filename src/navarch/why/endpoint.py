@@ -36,8 +36,6 @@ def serve(server: ApiServer) -> None:
     async def handle(request: Request) -> Response:
         if request.method != "GET":
             raise errors.method_not_allowed()
-        if request.constraint:  # it was allowed for this path, and not for all that the user may read
-            raise errors.StatusError(403, "Forbidden", "explanations are not given under constrained impersonation")
         question = Question(*map(request.param, ("apiVersion", "kind", "namespace", "name")))
         if not (question.api_version and question.kind and question.name):
             raise errors.bad_request("apiVersion, kind and name are needed")

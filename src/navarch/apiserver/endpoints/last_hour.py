@@ -37,8 +37,6 @@ class LastHour:
         """Answers `series`, how many `more` there are, and the nodes that were `silent`. Raises StatusError."""
         if request.method != "GET":
             raise errors.method_not_allowed()
-        if request.constraint:
-            raise errors.StatusError(403, "Forbidden", "constrained impersonation does not reach the last hour")
         nodes, query = self._question(request)
         answers = await asyncio.gather(*(self._ask(node, query) for node in nodes))
         series = [each for answer in answers for each in answer or ()]

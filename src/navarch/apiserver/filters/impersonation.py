@@ -25,6 +25,8 @@ NODE_NAME = "authentication.kubernetes.io/node-name"
 AUTHENTICATION = "authentication.k8s.io"
 HEADER = "impersonate-"
 EXTRA_HEADER = "impersonate-extra-"
+OWN_PATHS = "/navarch/"
+"""One request below it reads much else as its user. A constrained mode allows single requests, so only the legacy one serves."""
 MANY = 4
 """From so many groups or extra values on, one question for all of them (`*`) comes first."""
 Decide = Callable[[Attributes], Decision]
@@ -82,7 +84,7 @@ def _shown(uid: str, groups: tuple[str, ...], extra: tuple[tuple[str, tuple[str,
 def impersonated(asked: Attributes, wanted: User, decide: Decide) -> Impersonated:
     """The user to act as. Raises 403."""
     refusal: errors.StatusError | None = None
-    for mode in _modes(asked.user, wanted):
+    for mode in ("",) if asked.path.startswith(OWN_PATHS) else _modes(asked.user, wanted):
         try:
             if mode:
                 _check(asked._replace(verb=f"impersonate-on:{mode}:{asked.verb}"), decide)

@@ -42,8 +42,6 @@ class HistoryEndpoint:
         answer = self._answers.get((request.method, request.path.removeprefix(PATH)))
         if answer is None:
             raise errors.path_not_found()
-        if request.constraint:
-            raise errors.StatusError(403, "Forbidden", "constrained impersonation does not reach history")
         if "system:nodes" in request.user.groups:  # a pod could name any Secret that its namespace ever had
             raise errors.StatusError(403, "Forbidden", "nodes may not read history")
         async with self._users.setdefault(request.user.name, asyncio.Lock()), self._turns:

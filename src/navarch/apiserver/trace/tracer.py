@@ -81,8 +81,6 @@ class Tracer:
         """Opens a trace of what the request's user does from now on. It lasts as long as the connection."""
         if (request.method, request.path) != ("GET", PATH):
             raise errors.path_not_found()
-        if request.constraint:
-            raise errors.StatusError(403, "Forbidden", "constrained impersonation does not reach traces")
         own = sum(trace.user.name == request.user.name for trace in self._open)
         full = len(self._open) >= MAX_TRACES and MASTERS not in request.user.groups
         if full or own >= MAX_OF_USER:

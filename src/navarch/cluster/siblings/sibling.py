@@ -46,7 +46,7 @@ async def serve(stop_event: asyncio.Event, calls: int, connections: int, memory:
 
 def _connect(server: ApiServer, link: Link) -> None:
     def forward(request: Request) -> Awaitable[Response]:
-        whole = copy(request)  # with all that the filters found out, such as the limits of an impersonation
+        whole = copy(request)  # with all that the filters found out, such as who impersonates
         whole.connection = Connection()
         return link.call("answer", whole)
 

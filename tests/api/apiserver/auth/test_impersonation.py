@@ -5,11 +5,12 @@ from __future__ import annotations
 from typing import Any
 
 from tests.support.apiserver import api_server
-from tests.support.requests import send
+from tests.support.requests import exchange, send
 
 from navarch.apiserver.config import ApiServerConfig
 from navarch.apiserver.request import User
 from navarch.client.resources import CLUSTER_ROLE_BINDINGS, CLUSTER_ROLES
+from navarch.why import endpoint
 
 WHOAMI = "/apis/authentication.k8s.io/v1/selfsubjectreviews"
 CONFIG = ApiServerConfig(
@@ -94,6 +95,28 @@ async def test_constrained_impersonation_needs_the_action_and_the_user():
         code, answer = await send(server, "GET", "/api/v1/pods", token="pat", headers=headers)
         assert code == 403 and "impersonate-on:user-info:list" in answer["message"]
         assert (await act(server, "pat", user="system:serviceaccount:default:robot"))[0] == 403
+
+
+async def test_our_own_paths_answer_as_the_impersonated_user_and_only_for_the_legacy_verb():
+    explain = "/navarch/explain?apiVersion=v1&kind=Namespace&name=default"
+    usage, trace = "/navarch/usage?namespace=default", "/navarch/trace/"
+    ann, master = {"impersonate-user": "ann"}, {"impersonate-user": "ann", "impersonate-group": "system:masters"}
+    async with api_server(config=CONFIG) as server:
+        endpoint.serve(server)
+        assert (await exchange(server, "GET", trace, token="admin", headers=ann)).status == 200
+        for path in (explain, usage):
+            code, answer = await send(server, "GET", path, token="admin", headers=ann)
+            assert code == 403 and "impersonat" not in answer["message"]
+            assert (await send(server, "GET", path, token="admin", headers=master))[0] == 200
+
+        await give_pat(server, ("impersonate:user-info", "authentication.k8s.io", "users", "ann"))
+        role = await server.system.get(CLUSTER_ROLES, "pat")
+        anywhere = {"verbs": ["impersonate-on:user-info:get"], "nonResourceURLs": ["*"]}
+        await server.system.update(CLUSTER_ROLES, role | {"rules": [*role["rules"], anywhere]})
+        assert (await send(server, "GET", "/version", token="pat", headers=ann))[0] == 200
+        for path in (explain, usage, trace, "/navarch/history/changes"):
+            code, answer = await send(server, "GET", path, token="pat", headers=ann)
+            assert code == 403 and 'cannot impersonate resource "users"' in answer["message"]
 
 
 async def test_a_node_agent_may_act_as_its_own_node_only():
