@@ -67,6 +67,7 @@ class HttpClient:
         user_agent: str = "navarch",
         transport: Transport | None = None,
         tls: ssl.SSLContext | None = None,
+        acting_as: Mapping[str, str] = {},
     ) -> None:
         """`transport` carries requests in place of connections to `server`; `tls` takes the place of `ca` and `certificate`."""
         url = urlsplit(server)
@@ -82,7 +83,7 @@ class HttpClient:
         self.pool: Transport = transport or Pool(url.hostname or "127.0.0.1", port, context, whole=sys.maxsize)
         self._token = token
         self._token_file = token_file
-        self._agent = user_agent
+        self._usual = {"Accept": "application/json", "User-Agent": user_agent, **acting_as}
 
     @staticmethod
     def from_kubeconfig(path: Path, user_agent: str = "navarch", *, anonymous: bool = False) -> HttpClient:
@@ -98,7 +99,12 @@ class HttpClient:
         if found.identity:
             found.identity.load_into(context)
         return HttpClient(
-            found.server, token=found.token, token_file=found.token_file, user_agent=user_agent, tls=context
+            found.server,
+            token=found.token,
+            token_file=found.token_file,
+            user_agent=user_agent,
+            tls=context,
+            acting_as=found.acting_as,
         )
 
     def identify(self, identity: Identity) -> None:
@@ -121,7 +127,7 @@ class HttpClient:
 
     def headers(self, **more: str) -> dict[str, str]:
         """The headers of every request."""
-        found = {"Accept": "application/json", "User-Agent": self._agent, **more}
+        found = {**self._usual, **more}
         token = self._token_file.read_text().strip() if self._token_file else self._token
         if token:
             found["Authorization"] = f"Bearer {token}"

@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import base64
+from collections.abc import Mapping
 from pathlib import Path
 from typing import Any, NamedTuple
+from urllib.parse import quote
 
 from navarch.http.identity import Identity
 
@@ -20,6 +22,8 @@ class Access(NamedTuple):
     token_file: Path | None
     certificate_file: Path | None = None
     """Where the identity's certificate is, where it is in a file."""
+    acting_as: Mapping[str, str] = {}
+    """The headers of the user's impersonation."""
 
 
 def load(path: Path) -> Access:
@@ -45,6 +49,7 @@ def access_of(content: dict[str, Any], path: Path) -> Access:
         user.get("token", ""),
         Path(token_file) if token_file else None,
         path.parent / user["client-certificate"] if user.get("client-certificate") else None,
+        impersonation(user),
     )
 
 
@@ -59,6 +64,18 @@ def identity(user: dict[str, Any], path: Path) -> Identity | None:
     """The client certificate of a user of the kubeconfig at `path`. Raises OSError and ValueError."""
     certificate, key = material(user, "client-certificate", path), material(user, "client-key", path)
     return Identity(certificate, key) if certificate and key else None
+
+
+def impersonation(user: dict[str, Any]) -> dict[str, str]:
+    """Returns the headers by which a kubeconfig's user acts as somebody else. Without them it would have its own rights."""
+    extra: dict[str, list[str]] = user.get("as-user-extra") or {}
+    headers = {
+        "Impersonate-User": user.get("as"),
+        "Impersonate-Uid": user.get("as-uid"),
+        "Impersonate-Group": ", ".join(user.get("as-groups") or ()),
+        **{f"Impersonate-Extra-{quote(key, safe='')}": ", ".join(values) for key, values in extra.items()},
+    }
+    return {name: str(value) for name, value in headers.items() if value}
 
 
 def material(entry: dict[str, Any], name: str, path: Path) -> bytes:

@@ -12,6 +12,7 @@ from typing import IO, Any
 
 import orjson
 
+from navarch.client.kubeconfig import impersonation
 from navarch.cluster import pki
 from navarch.cluster.config import ClusterConfig
 from navarch.machinery.types import Obj
@@ -40,7 +41,7 @@ class AdminApi:
             urllib.request.ProxyHandler({}), urllib.request.HTTPSHandler(context=context)
         )
         self.server: str = cluster["server"]
-        self.headers = {"User-Agent": "navarch"}
+        self.headers = {"User-Agent": "navarch", **impersonation(user)}
 
     @staticmethod
     def of(config: ClusterConfig, server: str = "") -> AdminApi:

@@ -30,7 +30,7 @@ class Remote:
         if not url.hostname:
             raise ValueError("it names no server")
         self._root, self._fetches = url.path.rstrip("/"), MOST_FETCHES
-        self._headers = {"User-Agent": "navarch"}
+        self._headers = {"User-Agent": "navarch", **kubeconfig.impersonation(user)}
         if token := user.get("token") or (user.get("tokenFile") and (path.parent / user["tokenFile"]).read_text()):
             self._headers["Authorization"] = f"Bearer {token.strip()}"
         self._connection = (
