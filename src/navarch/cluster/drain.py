@@ -126,7 +126,8 @@ def remove(config: ClusterConfig, name: str, force: bool, seconds: float, progre
 def _claims_on(api: AdminApi, node: str) -> list[Obj]:
     volumes = api.get("/api/v1/persistentvolumes")["items"]
     own = (volume for volume in volumes if get(volume, "metadata", "annotations", VOLUME_NODE) == node)
-    return [{"metadata": claim} for volume in own if (claim := volume["spec"].get("claimRef"))]
+    claims = (volume["spec"].get("claimRef") for volume in own)
+    return [{"metadata": {"namespace": "", "name": "", **claim}} for claim in claims if claim]
 
 
 def _dismiss(api: AdminApi, path: str) -> None:

@@ -70,7 +70,7 @@ class DeviceTaintRuleStatusController:
         if is_told and rule["spec"]["taint"]["effect"] == NO_EFFECT:
             return Plan(reasons=["what it would do is told"])
         status, reason, message = _judged(observed)
-        if is_told and (before["status"], before["reason"], before["message"]) == (status, reason, message):
+        if is_told and (before["status"], before.get("reason"), before.get("message", "")) == (status, reason, message):
             return Plan(reasons=["its status is right"])
         condition = {
             "type": IN_PROGRESS,

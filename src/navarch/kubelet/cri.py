@@ -176,6 +176,7 @@ class Cri:
         await self._call(RUNTIME, "StartContainer", {"container_id": container}, START_SECONDS)
 
     async def stop_container(self, container: str, grace_seconds: int) -> None:
+        grace_seconds = min(grace_seconds, 2**31)  # the runtime counts nanoseconds in 64 bits
         request = {"container_id": container, "timeout": grace_seconds}
         await self._call(RUNTIME, "StopContainer", request, START_SECONDS + grace_seconds)
 

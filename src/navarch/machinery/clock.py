@@ -20,6 +20,8 @@ _UUID4_SET = 0x4000 << 64 | 0x8000 << 48
 """Version and variant (RFC 9562, 5.4)."""
 NAME_ALPHABET = "bcdfghjklmnpqrstvwxz2456789"
 """apimachinery's alphabet for generated names: no vowels, nothing that looks alike."""
+FIRST_SECOND, LAST_SECOND = -62_135_596_800, 253_402_300_799
+"""The beginning of the year 1 and the end of 9999: RFC 3339 and Python know no time beyond."""
 
 
 class Timer(Protocol):
@@ -108,13 +110,13 @@ def safe_encoded(text: str) -> str:
 
 
 def rfc3339(seconds: float) -> str:
-    """A metav1.Time: whole seconds, UTC."""
+    """Returns a metav1.Time: whole seconds, UTC. A time beyond the years 1 to 9999 becomes the nearest within them."""
     return _second(int(seconds))
 
 
 @lru_cache(maxsize=8)
 def _second(seconds: int) -> str:
-    return datetime.fromtimestamp(seconds, UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
+    return datetime.fromtimestamp(min(max(seconds, FIRST_SECOND), LAST_SECOND), UTC).isoformat()[:19] + "Z"
 
 
 def rfc3339_micro(seconds: float) -> str:

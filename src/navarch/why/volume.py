@@ -18,8 +18,8 @@ def _deletion(subject: Subject) -> Iterator[Finding]:
     if not is_deleting(subject.obj) or subject.status.get("phase") != "Bound":
         yield from generic.deletion(subject)
         return
-    reference, reason = subject.spec["claimRef"], f"{subject} was deleted, but stays while claim"
-    claim = subject.facts.get(PERSISTENT_VOLUME_CLAIMS, reference["name"], reference["namespace"])
+    reference, reason = subject.spec.get("claimRef") or {}, f"{subject} was deleted, but stays while claim"
+    claim = subject.facts.get(PERSISTENT_VOLUME_CLAIMS, reference.get("name", ""), reference.get("namespace", ""))
     if claim and not is_deleting(claim):
         fate = "is retained" if subject.spec.get("persistentVolumeReclaimPolicy") == "Retain" else "goes with it"
         remedy = mending.kubectl("delete", claim)

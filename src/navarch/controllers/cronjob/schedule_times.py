@@ -10,10 +10,13 @@ from datetime import UTC, datetime, timedelta, tzinfo
 from typing import NamedTuple
 
 from navarch.api.schedules import Schedule
+from navarch.machinery.clock import FIRST_SECOND, LAST_SECOND
 
 YEARS = 5
 """How far ahead is looked for a time; a schedule without one (the 31st of February) is wrong."""
 MANY = 100
+MARGIN = (YEARS + 2) * 366 * 86400
+"""A search begins no nearer than this to the ends of the calendar."""
 
 
 class NeverDue(ValueError):
@@ -25,6 +28,7 @@ def following(schedule: Schedule, after: float, zone: tzinfo = UTC) -> float | N
     skipped, one that it repeats comes twice."""
     if schedule.every:
         return float(math.floor(after)) + schedule.every
+    after = min(max(after, FIRST_SECOND + MARGIN), LAST_SECOND - MARGIN)
     time = (math.floor(after) // 60 + 1) * 60
     last_year = datetime.fromtimestamp(time, zone).year + YEARS
     while (local := datetime.fromtimestamp(time, zone)).year <= last_year:

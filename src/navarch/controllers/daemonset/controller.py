@@ -164,7 +164,7 @@ class _Round:
         old_status = self.set.get("status") or {}
         looked = history.look(self.set, KIND, revisions.mine, old_status.get("collisionCount") or 0)
         self.plan.actions.extend([*revisions.actions, *looked.actions])
-        hashed = looked.current["metadata"]["labels"].get(history.POD_HASH, looked.current["metadata"]["name"])
+        hashed = objects.labels_of(looked.current).get(history.POD_HASH, looked.current["metadata"]["name"])
         claimed = self.claim()
         self.unite(revisions.mine, looked.current, claimed, hashed)
         by_node = group(pod for pod in claimed if not (objects.is_terminal(pod) and objects.is_deleting(pod)))

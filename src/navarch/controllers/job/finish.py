@@ -18,9 +18,9 @@ def before_managing(seen: JobSnapshot, now: float) -> Obj | None:
     """The condition that the job ends with, interim or final; None while it goes on."""
     status = seen.job.get("status") or {}
     if (met := holds(status, "SuccessCriteriaMet")) is not None:
-        return met
+        return {"reason": "", "message": "", **met}
     if (target := holds(status, "FailureTarget")) is not None:
-        return condition("Failed", target["reason"], target["message"], now)
+        return condition("Failed", target.get("reason", ""), target.get("message", ""), now)
     if (failure := _failure(seen, now)) is not None:
         return condition("FailureTarget", *failure, now)
     spec = seen.job["spec"]

@@ -282,4 +282,4 @@ def _volume_changed(old: Obj | None, new: Obj | None, caches: Caches) -> Iterabl
     if volume is None or migration.as_csi(volume)["spec"].get("csi") is None:
         return ()
     reference = volume["spec"].get("claimRef")
-    return _users(reference["namespace"], reference["name"], caches) if reference else ()
+    return _users(reference.get("namespace", ""), reference.get("name", ""), caches) if reference else ()

@@ -42,7 +42,7 @@ def lost_claim(observed: ObservedVolume) -> Obj | None:
     """The reference to a claim that seems to be gone, where the volume is to be released for that: a cache may lag behind."""
     volume, claim = observed.volume, observed.claim
     reference = volume["spec"].get("claimRef") or {}
-    if not reference.get("uid") or _is_released(volume):
+    if not reference.get("uid") or not _is_whole(reference) or _is_released(volume):
         return None
     return reference if claim is None or claim["metadata"]["uid"] != reference["uid"] else None
 
@@ -53,6 +53,8 @@ def reconcile(observed: ObservedVolume) -> Plan:
     if reference is None or not reference.get("uid"):
         why = "nobody claims it" if reference is None else "it is reserved for a claim"
         return Plan(binding.volume_phase(volume, "Available"), reasons=[why])
+    if not _is_whole(reference):  # nobody can tell whether the claim is gone, so the data stays
+        return Plan(reasons=["its claimRef lacks the claim's name or namespace"])
     if claim is None or claim["metadata"]["uid"] != reference["uid"]:
         return _released(observed, "its claim is gone")
     held = claim["spec"].get("volumeName")
@@ -69,6 +71,10 @@ def failed(observed: ObservedVolume, plan: Plan, error: Exception) -> Plan:
     """Tells of a folder that could not be removed."""
     removes = any(isinstance(action, Run) for action in plan.actions)
     return Plan(binding.volume_failed(observed.volume, "VolumeFailedDelete", str(error)) if removes else [])
+
+
+def _is_whole(reference: Obj) -> bool:
+    return bool(reference.get("namespace") and reference.get("name"))
 
 
 def _is_released(volume: Obj) -> bool:
