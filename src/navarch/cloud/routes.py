@@ -95,7 +95,9 @@ def _routes_of(node: Obj | None) -> list[Route]:
 
 
 def _condition(node: Obj, wanted: Obj, now: float) -> list[Patch]:
-    """Where the node's own pod network tells its state, that stands: it takes a tunnel where there is no route."""
+    """Returns the patch of a node's condition NetworkUnavailable, if it needs one.
+
+    A condition that the node's own pod network has set stays: that takes a tunnel where there is no route."""
     has = objects.condition_of(node["status"], UNAVAILABLE)
     if has and (
         has["status"] == wanted["status"] or has.get("message") not in (ROUTED["message"], UNROUTED["message"])

@@ -28,7 +28,7 @@ STATUS: Obj = {
     "kind": "ConfigMap",
     "metadata": {"namespace": "kube-system", "name": "cluster-autoscaler-status"},
 }
-"""What events about groups regard, as upstream has it."""
+"""The object that events about groups are attached to, as upstream has it."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -45,7 +45,7 @@ class Memory:
 class Observed:
     moment: float
     age: float
-    """Of the list of groups."""
+    """Seconds since the groups were listed."""
     memory: Memory = Memory()
     groups: Sequence[Group] = ()
     pending: Sequence[Obj] = ()
@@ -53,7 +53,7 @@ class Observed:
     options: Sequence[Option] = ()
     unneeded: Sequence[str] = ()
     pods: Mapping[str, Sequence[Obj]] = field(default_factory=dict[str, Sequence[Obj]])
-    """Those that must leave each node that is unneeded or being drained."""
+    """The pods that must leave each node that is unneeded or being drained."""
     staying: Mapping[str, str] = field(default_factory=dict[str, str])
     """Why a node that is being drained may not go after all."""
     unnamed: bool = False

@@ -35,7 +35,7 @@ class Past(NamedTuple):
     resting_until: float = 0.0
     template: Obj | None = None
     sample: Obj | None = None
-    """What its nodes were really like while the cloud gave that template."""
+    """A real node of the group, from the time when the cloud gave that template."""
 
 
 class Group(NamedTuple):

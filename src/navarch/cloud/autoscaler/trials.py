@@ -15,7 +15,7 @@ from navarch.machinery.types import Key, Obj, key_of
 
 RESOURCES = ("cpu", "memory")
 MAX_DRAINS_TRIED = 30
-"""Of nodes with pods, in one round."""
+"""So many nodes with pods are tried in one round."""
 
 
 class Scheduler(Protocol):

@@ -82,7 +82,7 @@ class Ec2Instances:
         return [self._described[each] for each in wanted if each in self._described]
 
     def forget(self) -> None:
-        """What it remembers has proved to be out of date."""
+        """Drops the remembered instances, which have proved to be out of date."""
         self._described.clear()
 
     async def _instance(self, found: Obj, node: Obj) -> Instance:

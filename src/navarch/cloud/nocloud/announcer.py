@@ -64,7 +64,7 @@ class Announcer:
         self._links = Links(config.table, world, self._changed)
         self._recorder = Recorder(client, world, "load-balancer-announcer", config.node_name)
         self._services: dict[Key, Obj] = {}
-        """Those with an address of the pool."""
+        """The Services with an address of the pool."""
         self._silent: frozenset[str] = frozenset()
         self._told: set[tuple[str, str]] = set()
         self._running, self._repeats, self._due = False, 0, math.inf

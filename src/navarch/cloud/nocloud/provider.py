@@ -49,7 +49,7 @@ class NoCloud:
         self._services.add_index("external-ip", _external_ips)
         self._nodes.add_index("address", _node_addresses)
         self._given: dict[Key, list[str]] = {}
-        """What this process has answered, which is ahead of the statuses."""
+        """The addresses that this process has given out, which are ahead of the statuses."""
         self._given_to: dict[str, dict[Key, Obj]] = {}
 
     async def ensure(self, service: Obj, nodes: Sequence[Obj]) -> LoadBalancer:

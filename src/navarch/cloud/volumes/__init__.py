@@ -1,1 +1,1 @@
-"""What the sidecars of a CSI driver do, for any cloud that has `Volumes`: provision, attach, resize and take snapshots."""
+"""Provisions, attaches, resizes and takes snapshots, as a CSI driver's sidecars do, for any cloud that has `Volumes`."""

@@ -1,4 +1,4 @@
-"""What the controllers of volumes share: finalizers, and a cloud that may not answer."""
+"""Helpers of the controllers of volumes, for finalizers and for a cloud that may not answer."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ T = TypeVar("T")
 
 
 class Answer(NamedTuple, Generic[T]):
-    """What the cloud has said of a disk or a snapshot. Only without an `error` does None mean that there is none."""
+    """The cloud's answer about a disk or a snapshot. Only without an `error` does None mean that there is none."""
 
     found: T | None = None
     error: str = ""

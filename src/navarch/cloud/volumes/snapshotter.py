@@ -53,7 +53,9 @@ class Snapshotter:
         return Observed(content, caches[CLASSES].get("", content["spec"].get("volumeSnapshotClassName", "")), held)
 
     async def fetch(self, observed: Observed, client: Client, now: float) -> Observed:
-        """What we took is looked for by name: after a crash its ID may not be noted, and there may be two to delete."""
+        """Asks the cloud for the snapshot.
+
+        One that we took is also looked for by name: after a crash its ID may not be noted, and there may be two to delete."""
         content = observed.content
         if objects.is_deleting(content) and (observed.held or content["spec"]["deletionPolicy"] != "Delete"):
             return observed

@@ -9,9 +9,9 @@ from typing import NamedTuple, TypeAlias
 from navarch.machinery.types import Key, Obj
 
 MAX_VALUES, MAX_VALUE_LENGTH, MAX_TARGET_GROUPS = 5, 128, 5
-"""What AWS allows one rule."""
+"""AWS's limits for one rule."""
 MAX_RULES = 1000
-"""Of one load balancer. An account's quota is 100 at first."""
+"""The most rules of one load balancer. An account's quota is 100 at first."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -22,7 +22,7 @@ class Backend:
     port: int
     port_name: str = ""
     node_port: int = 0
-    """Where instances are the targets; 0 where pods are."""
+    """The port at which instances are the targets; 0 where pods are."""
     protocol: str = "HTTP"
     version: str = "HTTP1"
     health: tuple[tuple[str, str | int], ...] = ()
@@ -88,11 +88,11 @@ class Listener:
 class Balancer:
     listeners: tuple[Listener, ...] = ()
     name: str = ""
-    """Where the user has chosen one."""
+    """The name that the user has chosen, if any."""
     scheme: str = "internal"
     subnets: tuple[str, ...] = ()
     security_groups: tuple[str, ...] = ()
-    """Where there are none, it gets one of its own, which the nodes let in."""
+    """The groups that the user has named. Without any, it gets one of its own, which the nodes let in."""
     opens_nodes: bool = False
     """The nodes let it in although it has `security_groups`."""
     attributes: Mapping[str, str] = field(default_factory=dict[str, str])

@@ -22,7 +22,7 @@ class Stacks:
         self._instances = Ec2Instances(context.api)
         self._keeper = Keeper(context.api, self._instances, context.informers, context.world, 0)
         self._known: set[Key] = set()
-        """Those for which something may have been made."""
+        """The owners for which something may have been made."""
         self._listed = False
 
     def has(self, key: Key) -> bool:

@@ -45,7 +45,9 @@ AUTHORIZE, REVOKE = "authorize_security_group_ingress", "revoke_security_group_i
 
 
 def changes(owner: Owner, found: Shape, wanted: Shape) -> list[Call]:
-    """What is new is ready before anything leads to it, and what is old goes when nothing does."""
+    """Returns the calls that turn what was found into what is wanted.
+
+    A new thing is ready before anything leads to it, and an old one goes when nothing does."""
     calls: list[Call] = []
     all_tags = tags.as_list(wanted.balancer.tags if wanted.balancer else owner.tags)
     had, rules = found.rules or frozenset[Rule](), wanted.rules or frozenset[Rule]()

@@ -65,7 +65,7 @@ class TargetGroup:
     outside: frozenset[str] = frozenset()
     """Addresses of targets that are in no subnet of the VPC."""
     version: str = ""
-    """Of HTTP."""
+    """The version of HTTP."""
 
 
 class ListenerRule(NamedTuple):
@@ -116,7 +116,7 @@ class Shape:
 
     vpc: str = ""
     rules: frozenset[Rule] | None = None
-    """Those of the Service's security group; None where it has none."""
+    """The rules of the Service's security group; None where it has none."""
     openings: frozenset[Opening] = frozenset()
     groups: Mapping[str, TargetGroup] = field(default_factory=dict[str, TargetGroup])
     balancer: Balancer | None = None
@@ -125,7 +125,7 @@ class Shape:
 class Found(NamedTuple):
     shape: Shape
     ids: Mapping[str, str]
-    """What AWS has given, by our names for it."""
+    """The ids that AWS has given, by our names for the things."""
 
 
 class Given(NamedTuple):
