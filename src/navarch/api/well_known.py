@@ -39,6 +39,8 @@ MIRROR = "kubernetes.io/config.mirror"
 LAST_USED, INVALID_SINCE = "kubernetes.io/legacy-token-last-used", "kubernetes.io/legacy-token-invalid-since"
 ACCOUNT_NAME, ACCOUNT_UID = "kubernetes.io/service-account.name", "kubernetes.io/service-account.uid"
 
+MASTERS = "system:masters"
+"""The group whose members may do everything, whatever the roles say."""
 JOINING_NODES = "system:bootstrappers:navarch:default-node-token"
 """The group of those who have a token of `navarch token create`."""
 LOCAL_PROVISIONER, VOLUME_NODE = "navarch.io/local", "navarch.io/node"

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 
 from navarch import __version__
 from navarch.api.scheme import kinds
-from navarch.api.well_known import LAST_USED
+from navarch.api.well_known import LAST_USED, MASTERS
 from navarch.apiserver.admission.built_in import BuiltInPodImage, BuiltInPodProtection
 from navarch.apiserver.admission.certificates import CONFIG_MAPS, DenyListProtection
 from navarch.apiserver.admission.chain import Chain
@@ -86,7 +86,6 @@ from navarch.store.shared import SharedStore
 if TYPE_CHECKING:
     from navarch.history.recorder import Recorder
 
-MASTERS = "system:masters"
 EXPLAIN_PATH = "/navarch/explain"
 """`why/endpoint.py` answers here, with what the user may read."""
 SYSTEM = User("system:apiserver", groups=(MASTERS, "system:authenticated"))

@@ -10,6 +10,7 @@ from hashlib import sha256
 from typing import Any, NamedTuple
 from weakref import WeakValueDictionary
 
+from navarch.api.well_known import MASTERS
 from navarch.client.interface import Client, Resource
 from navarch.client.resources import TOKEN_REVIEWS
 from navarch.http.messages import REVOKED, Request
@@ -27,7 +28,6 @@ OF_PATHS = (
     ("/configz", "configz"), ("/healthz", "healthz"), ("/pods", "pods"), ("/runningpods", "pods"),
 )  # fmt: skip
 """Paths -> the subresource of nodes that covers them; everything else is `proxy`, which covers all."""
-MASTERS = "system:masters"
 
 
 class Visitor(NamedTuple):

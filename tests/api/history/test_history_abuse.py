@@ -12,10 +12,11 @@ from cryptography import x509
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 from cryptography.hazmat.primitives.serialization import Encoding
 
+from navarch.api.well_known import MASTERS
 from navarch.apiserver.config import ApiServerConfig
 from navarch.apiserver.inprocess.client import InProcessClient
 from navarch.apiserver.request import User
-from navarch.apiserver.server import MASTERS, ApiServer
+from navarch.apiserver.server import ApiServer
 from navarch.client.resources import CERTIFICATE_REQUESTS, CONFIG_MAPS, NAMESPACES, ROLE_BINDINGS, SECRETS
 from navarch.history.config import PATH, HistoryConfig
 from navarch.machinery.deny_list import DENY_LIST

@@ -9,6 +9,7 @@ from collections.abc import Callable
 
 from navarch.api.certificates import clustertrustbundle, requests
 from navarch.api.certificates.certificatesigningrequest import GROUP, decoded
+from navarch.api.well_known import MASTERS
 from navarch.apiserver.admission.chain import BasePlugin, refuse
 from navarch.apiserver.admission.interface import AdmissionRequest
 from navarch.apiserver.auth.interface import Attributes, Decision
@@ -19,7 +20,6 @@ from navarch.machinery.types import GroupResource, Obj, key_of
 REQUESTS = GroupResource(GROUP, "certificatesigningrequests")
 TRUST_BUNDLES = GroupResource(GROUP, "clustertrustbundles")
 CONFIG_MAPS = GroupResource("", "configmaps")
-MASTERS = "system:masters"
 Authorize = Callable[[Attributes], Decision]
 
 

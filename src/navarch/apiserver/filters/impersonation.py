@@ -11,6 +11,7 @@ from collections.abc import Awaitable, Callable, Iterator, Mapping
 from typing import NamedTuple
 from urllib.parse import unquote
 
+from navarch.api.well_known import MASTERS
 from navarch.apiserver.auth.interface import Attributes, Decision
 from navarch.apiserver.auth.refusal import denied
 from navarch.apiserver.filters.access import attributes_of
@@ -19,7 +20,6 @@ from navarch.machinery import errors, names
 from navarch.machinery.go_text import quoted
 
 AUTHENTICATED, UNAUTHENTICATED = "system:authenticated", "system:unauthenticated"
-MASTERS = "system:masters"
 SERVICE_ACCOUNT, NODE = "system:serviceaccount:", "system:node:"
 NODE_NAME = "authentication.kubernetes.io/node-name"
 AUTHENTICATION = "authentication.k8s.io"

@@ -6,6 +6,7 @@ import asyncio
 from collections.abc import Awaitable
 from time import monotonic
 
+from navarch.api.well_known import MASTERS
 from navarch.apiserver.filters.request_info import is_long_running
 from navarch.apiserver.request import Handler, Request, Response
 from navarch.machinery import durations, errors
@@ -15,7 +16,6 @@ from navarch.machinery.metrics import Gauge
 REQUEST_SECONDS = 60.0
 MOST_RETRY_SECONDS = 32
 READ_VERBS = frozenset(("get", "list", "watch"))
-MASTERS = "system:masters"
 
 
 def with_deadline(handler: Handler, world: World) -> Handler:

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from navarch.api.well_known import MASTERS
 from navarch.apiserver.auth.escalation import EVERYTHING, TooMany, quoted, uncovered
 from navarch.apiserver.auth.interface import Attributes
 from navarch.apiserver.auth.rbac import Rule
@@ -20,7 +21,6 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
 
-MASTERS = "system:masters"
 COLLECTED = frozenset(("ownerReferences", "finalizers", "managedFields"))
 """What the garbage collector changes of any object."""
 

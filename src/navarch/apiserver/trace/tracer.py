@@ -8,6 +8,7 @@ from itertools import islice
 
 import orjson
 
+from navarch.api.well_known import MASTERS
 from navarch.apiserver.admission.interface import AdmissionRequest
 from navarch.apiserver.auth.x509 import CREDENTIAL_ID
 from navarch.apiserver.core import Core
@@ -23,8 +24,6 @@ from navarch.store.interface import Event, WatchHandle
 
 log = logging.getLogger(__name__)
 MAX_TRACES, MAX_OF_USER = 16, 4
-MASTERS = "system:masters"
-"""They get a trace also while others have taken all: it takes no right to open one."""
 MAX_STEPS, MAX_TEXT = 5000, 1000
 MAX_NAMED = 10
 """So many unfinished objects are named in a pulse."""

@@ -8,8 +8,9 @@ from collections.abc import Sequence
 import msgspec
 import orjson
 
+from navarch.api.well_known import MASTERS
 from navarch.apiserver.request import Request, Response
-from navarch.apiserver.server import MASTERS, ApiServer
+from navarch.apiserver.server import ApiServer
 from navarch.apiserver.storage.watchcache import ROOT
 from navarch.cluster.forks.changes import changes
 from navarch.cluster.forks.lifecycle import CHANGES, REHEARSAL, Finding

@@ -7,6 +7,7 @@ from contextlib import suppress
 from typing import Any
 
 from navarch.api.authorization.reviews import GROUP
+from navarch.api.well_known import MASTERS
 from navarch.apiserver.auth.interface import Attributes
 from navarch.apiserver.auth.rbac import SERVICE_ACCOUNT, Rule
 from navarch.apiserver.request import User
@@ -23,7 +24,6 @@ from navarch.why.subject import brief
 
 Post = Callable[[str, Obj], Any]
 """Sends an object to a path as the asking user. Raises Unknown where that is refused."""
-MASTERS = "system:masters"
 TIGHT = 3
 """A role that allows no more than so many things is given rather than a new one, as for get, list and watch."""
 MOST_MISSES = 4
