@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Generic, NamedTuple, TypeVar
 from weakref import ref
 
@@ -73,7 +73,8 @@ class Chain:
 
     def __init__(self) -> None:
         self.plugins: tuple[Plugin, ...] = ()
-        self.observer: Observer | None = None
+        self.observers: Mapping[str, Observer] = {}
+        """By the name of the user whose requests they follow. Observing is slow, and nobody else is to pay for it."""
         self._plans = Memo(self._plan)
 
     def install(self, plugins: Sequence[Plugin]) -> None:
@@ -85,7 +86,7 @@ class Chain:
     async def admit(self, request: AdmissionRequest) -> None:
         """The mutating phase; a second round where the first leaves the object unsettled."""
         plugins = self._plans.get(request).admit
-        observer = self.observer
+        observer = self.observers.get(request.user.name)
         asked: list[str] = []
         changers: list[str] = []
         for second in (False, True):
@@ -108,8 +109,8 @@ class Chain:
             if plugin.handles(request):
                 await plugin.validate(request)
                 asked.append(plugin.name)
-        if self.observer:
-            self.observer(request, asked, None)
+        if observer := self.observers.get(request.user.name):
+            observer(request, asked, None)
 
     async def review(self, request: AdmissionRequest) -> None:
         """Both phases, for requests whose object is not stored."""

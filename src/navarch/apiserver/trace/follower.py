@@ -9,6 +9,7 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from typing import NamedTuple
 
+from navarch.api.objects import controller_of
 from navarch.apiserver.history.past import Target
 from navarch.apiserver.trace import sentences
 from navarch.client.backends import service_name
@@ -76,10 +77,10 @@ class Follower:
         if not follows or len(self._followed) >= MAX_FOLLOWED:
             return []
         self._followed.add(uid)
-        if own:  # who deletes a pod wants to see what its ReplicaSet does about that
+        if own:  # somebody who deletes a pod wants to see what its ReplicaSet does about that
             self._followed.update(owner["uid"] for owner in metadata.get("ownerReferences") or ())
         target = change.target
-        # Who did not name an object learns its name here, which takes the right to list.
+        # A user who did not name an object learns its name here, which takes the right to list.
         if not (self._may("list", target._replace(name="")) or (own and self._may("get", target))):
             return []
         self._shown.add(uid)
@@ -110,8 +111,8 @@ class Follower:
 
     def _reasons(self, change: Change, account: str) -> str:
         """Returns the reasons of the owner's controller, which it keeps until all of its plan is written."""
-        owner = next((o for o in change.obj["metadata"].get("ownerReferences") or () if o.get("controller")), None)
-        if owner is None or not change.user.startswith(sentences.CONTROLLERS):
+        owner = controller_of(change.obj)
+        if owner is None or not change.user.startswith(sentences.CONTROLLER_PREFIX):
             return ""
         # The controllers that are asked look after built-in kinds, whose plurals are regular.
         resource = GroupResource(owner["apiVersion"].rpartition("/")[0], f"{owner['kind'].lower()}s")

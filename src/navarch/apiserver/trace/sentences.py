@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from navarch.api.objects import TERMINAL
+from navarch.api.objects import TERMINAL, generation_of, is_deleting, is_terminal
 from navarch.machinery.trees import get
 from navarch.machinery.types import Obj
 
 API_SERVER = "api-server"
 SCHEDULER = "scheduler"
-CONTROLLERS = "system:serviceaccount:kube-system:"
+CONTROLLER_PREFIX = "system:serviceaccount:kube-system:"
 TOLD_BY_CHANGES = frozenset(("Scheduled", "Started", "SuccessfulCreate", "SuccessfulDelete", "ScalingReplicaSet"))
 """Reasons of Events that repeat a change, which is a step already."""
 COUNTS = {
@@ -26,7 +26,7 @@ def component_of(user: str) -> str:
     """Names the part of the cluster that writes as a user. Anybody else keeps their name."""
     if user.startswith("system:node:"):
         return "kubelet"
-    if user.startswith(CONTROLLERS):
+    if user.startswith(CONTROLLER_PREFIX):
         return user.rpartition(":")[2]
     if user in ("", "system:apiserver"):
         return API_SERVER
@@ -37,15 +37,11 @@ def counted(number: int, noun: str) -> str:
     return f"{number} {noun}{'' if number == 1 else 's'}"
 
 
-def is_terminating(obj: Obj) -> bool:
-    return "deletionTimestamp" in obj["metadata"]
-
-
 def stored(kind: str, old: Obj | None, new: Obj | None, revision: int) -> str:
     """Tells of a write that the user asked for."""
     if new is None:
         did = f"Removed the {kind} from the store"
-    elif old and is_terminating(new) and not is_terminating(old):
+    elif old and is_deleting(new) and not is_deleting(old):
         did = f"Marked the {kind} for deletion, and stored that"
     else:
         did = f"Stored the {'changed' if old else 'new'} {kind}"
@@ -61,7 +57,7 @@ def ordered(kind: str, old: Obj | None, new: Obj | None) -> str:
         if kind == "Pod" and not new["spec"].get("nodeName"):
             return "Created the Pod. It has no node yet."
         return f"Created the {kind}" + ("." if replicas is None else f", for {counted(replicas, 'pod')}.")
-    if is_terminating(new) and not is_terminating(old):
+    if is_deleting(new) and not is_deleting(old):
         grace = new["metadata"].get("deletionGracePeriodSeconds")
         return f"Asked the {kind} to end" + (f", within {grace} s." if grace else ".")
     if replicas is not None and replicas != (before := old["spec"].get("replicas")):
@@ -153,16 +149,16 @@ def event(obj: Obj) -> str:
 
 def unfinished(kind: str, obj: Obj) -> str:
     """Says what is still to come of an object. It is empty where the object is at rest."""
-    if is_terminating(obj):
+    if is_deleting(obj):
         return "is being deleted"
     if kind == "Pod":
-        at_rest = "Ready" in _conditions(obj) or get(obj, "status", "phase") in TERMINAL
+        at_rest = "Ready" in _conditions(obj) or is_terminal(obj)
         return "" if at_rest else "is not ready" if obj["spec"].get("nodeName") else "has no node"
     if kind == "Job":
         return "" if _conditions(obj) & {"Complete", "Failed", "Suspended"} else "has not finished"
     if kind not in COUNTS:
         return ""
-    if get(obj, "status", "observedGeneration", default=0) < obj["metadata"].get("generation", 0):
+    if get(obj, "status", "observedGeneration", default=0) < generation_of(obj):
         return "was not seen by its controller"
     available, wanted = _counts(kind, obj)
     return "" if available == wanted else f"has {available} of {counted(wanted, 'pod')} available"

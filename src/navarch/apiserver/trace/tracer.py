@@ -81,6 +81,7 @@ class Tracer:
         if (request.method, request.path) != ("GET", PATH):
             raise errors.path_not_found()
         own = sum(trace.user.name == request.user.name for trace in self._open)
+        # It takes no right to open a trace, so strangers must not keep the administrator from one.
         full = len(self._open) >= MAX_TRACES and MASTERS not in request.user.groups
         if full or own >= MAX_OF_USER:
             raise errors.StatusError(429, "TooManyRequests", "too many traces are open; end one, and try again")
@@ -89,9 +90,8 @@ class Tracer:
     def _begin(self, user: User, writer: StreamWriter) -> Callable[[], None]:
         core = self._core
         trace = Trace(core, user, writer, self.deciders)
-        if not self._open:
-            self._watch, core.admission.observer = core.store.watch(ROOT, 0, self._stored), self._admitted
         self._open.append(trace)
+        self._feed()
 
         def beat() -> None:
             if trace not in self._open:
@@ -108,9 +108,16 @@ class Tracer:
     def _end(self, trace: Trace) -> None:
         if trace in self._open:
             self._open.remove(trace)
-        if self._watch and not self._open:
+            self._feed()
+
+    def _feed(self) -> None:
+        """Observes admission for the users who have a trace, and watches the store while anybody has one."""
+        self._core.admission.observers = {trace.user.name: self._admitted for trace in self._open}
+        if self._open and not self._watch:
+            self._watch = self._core.store.watch(ROOT, 0, self._stored)
+        elif self._watch and not self._open:
             self._watch.cancel()
-            self._watch = self._core.admission.observer = None
+            self._watch = None
 
     def _say(self, user: User, about: str, namespace: str, text: str) -> None:
         for trace in self._open:
@@ -120,17 +127,16 @@ class Tracer:
     # -- requests
 
     def with_trace(self, handler: Handler) -> Handler:
-        """The filter around authorization, and all behind it."""
+        """Returns the filter that tells traces of requests. It stands around authorization, and all behind it."""
 
         def run(request: Request) -> Response | Awaitable[Response]:
-            if self._open and request.info.verb in WRITES and request.info.group not in REVIEWS:
-                return self._traced(request, handler) if self._is_traced(request.user) else handler(request)
-            return handler(request)
+            return self._traced(request, handler) if self._open and self._is_traced(request) else handler(request)
 
         return run
 
-    def _is_traced(self, user: User) -> bool:
-        return any(trace.user == user for trace in self._open)
+    def _is_traced(self, request: Request) -> bool:
+        writes = request.info.verb in WRITES and request.info.group not in REVIEWS
+        return writes and any(trace.user == request.user for trace in self._open)
 
     async def _traced(self, request: Request, handler: Handler) -> Response:
         info, user = request.info, request.user
@@ -146,7 +152,7 @@ class Tracer:
                 answer = handler(request)
             finally:
                 if (decision := request.decision) and decision.allowed:
-                    say(f"Authorized to {info.verb} {info.resource}. {decision.reason or _unasked(user)}".strip())
+                    say(f"Authorized to {info.verb} {info.resource}. {decision.reason or _privilege(user)}".strip())
             return answer if isinstance(answer, Response) else await answer
         except errors.StatusError as error:
             say(f"Refused it with {error.code} {error.reason}: {error.message}")
@@ -193,5 +199,5 @@ def _authenticated(request: Request) -> str:
     return f"Authenticated {'by a client certificate ' if by_certificate else ''}as {who}."
 
 
-def _unasked(user: User) -> str:
+def _privilege(user: User) -> str:
     return "The group system:masters may do everything." if MASTERS in user.groups else ""
