@@ -16,7 +16,7 @@ from navarch.host.part_logs import stamp
 
 FOLLOW_SECONDS = 0.2
 GLANCE = 20
-"""So many lines are shown to who asks for nothing in particular."""
+"""So many lines are shown when nothing in particular is asked for."""
 MORE = f"""\
 These are the newest {GLANCE} lines of the cluster's own parts. For more: --tail 100, --since 10m, or a part's name.
 For what an application prints, type: kubectl logs POD"""

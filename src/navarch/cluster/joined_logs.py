@@ -19,7 +19,7 @@ MAIN_PARTS = {
     processes.NODE: part_logs.KUBELET,
     **{name: name for name in (processes.SUPERVISOR, processes.CONTAINERD, processes.BALANCER, processes.BOX)},
 }
-"""A process -> the part that has those of its lines which name none."""
+"""A process -> the part to which its lines belong if they name none."""
 PARTS = sorted(
     {
         *MAIN_PARTS.values(),
@@ -28,9 +28,10 @@ PARTS = sorted(
     }
 )
 """The names that select lines: those of parts, and of the two processes that have several."""
-OF_OTHERS = frozenset((processes.CONTAINERD, *processes.MEMBERS))
+OTHER_PROGRAMS = frozenset((processes.CONTAINERD, *processes.MEMBERS))
+"""The processes that are not Navarch, and write times in their own way."""
 CHATTER = re.compile(rb'time="[^"]*" level=(debug|info|warning) ')
-"""Most of containerd's lines: several for each container and image. They are shown only to who names containerd."""
+"""Most of containerd's lines: several for each container and image. They are shown only when containerd is named."""
 
 
 class Line(NamedTuple):
@@ -53,7 +54,7 @@ class Source:
 
     def lines(self, parts: Collection[str], since: str) -> Iterator[Line]:
         for time, part, text in self._attribution.lines(self._file.lines()):
-            self._time = (others_time(text) or self._time) if self._process in OF_OTHERS else time
+            self._time = (others_time(text) or self._time) if self._process in OTHER_PROGRAMS else time
             wanted = (part in parts or self._kind in parts) if parts else not CHATTER.match(text)
             if self._time >= since and wanted:
                 if head := part_logs.HEAD.match(text):

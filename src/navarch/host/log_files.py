@@ -27,8 +27,10 @@ class GrowingLog:
             if (moved := self._older.stat().st_mtime_ns) != self._moved:
                 yield from self._rest_of(self._older)
                 self._moved, self._offset = moved, 0
-        with suppress(FileNotFoundError):
+        try:
             yield from self._rest_of(self._path)
+        except FileNotFoundError:  # the cluster is down, and the next one begins a new log
+            self._offset = 0
 
     def _rest_of(self, path: Path) -> Iterator[bytes]:
         with open(path, "rb") as file:

@@ -84,3 +84,12 @@ def test_no_line_is_lost_or_repeated_when_a_log_is_moved_aside(
         log.write(f"{AT}7.000Z I kubelet d: after\n")
     assert [line.text for line in logs.lines()] == ["I d: before", "I d: after"]
     assert not list(logs.lines())
+
+
+def test_a_log_that_is_begun_anew_is_followed_from_its_first_line(config: ClusterConfig) -> None:
+    logs, file = JoinedLogs(config.nodes), config.nodes[1].layout.logs / "node.log"
+    list(logs.lines())
+    file.unlink()
+    assert not list(logs.lines())
+    file.write_text(f"{AT}6.000Z I kubelet d: new\n")
+    assert [line.text for line in logs.lines()] == ["I d: new"]
