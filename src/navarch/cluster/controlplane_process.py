@@ -168,7 +168,7 @@ class ControlPlaneProcess:
                 await lead(api.server, api.store, lambda: self._lead(api, plane), identity=config.plane_name(number))
 
     def _stand_by(self) -> None:
-        """Those that wait for the lead are ready, as upstream's are."""
+        """Marks the parts that wait for the lead as ready, as upstream's are."""
         for part in (CONTROLLERS, SCHEDULER, CLOUD):
             with acting_as(part):
                 acts.info("waits until this control plane holds the Lease kube-system/%s", LEASE)

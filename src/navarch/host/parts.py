@@ -89,7 +89,7 @@ class Parts:
         self._server: asyncio.Server | None = None
         self._restarting = asyncio.Lock()
         self.alone: dict[str, Callable[[], Awaitable[None]]] = {}
-        """How those parts are restarted that can be without their process."""
+        """Part -> the function that restarts it, for each part that can restart without its process."""
         last = read(folder, process)
         self._runs = {name: _next(last.runs.get(name) if last else None) for name in names}
         self._write()
@@ -106,7 +106,7 @@ class Parts:
             self._server.close()
 
     def set_ready(self, *parts: str, ready: bool = True) -> None:
-        """Passes over parts that this process has not."""
+        """Records whether parts are ready. It passes over any that this process does not have."""
         runs = {name: replace(run, ready=ready) if name in parts else run for name, run in self._runs.items()}
         if runs != self._runs:
             self._runs = runs
@@ -152,7 +152,9 @@ class Parts:
                 return True
 
     async def _use(self) -> dict[str, Use]:
-        """Parts have one heap, so each gets an equal share of the memory. Child processes are the main part's."""
+        """Returns what each part uses.
+
+        Parts have one heap, so each gets an equal share of the memory. Child processes are the main part's."""
         memory, children = await asyncio.to_thread(_own_and_children)
         seconds, share = self._meter.seconds(), memory // len(self._runs)
         found = {part: Use(seconds.get(part, 0.0) - self._before.get(part, 0.0), share) for part in self._runs}

@@ -11,6 +11,7 @@ from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 
+from navarch.api.objects import is_deleting
 from navarch.client.resources import NAMESPACES
 from navarch.cluster import kubeconfig
 from navarch.cluster.adminapi import AdminApi, message_of
@@ -41,7 +42,7 @@ class Attempt:
     seed: int
     namespace: str = "default"
     uid: str = ""
-    """That of the namespace, where one was made on a real cluster."""
+    """The uid of the namespace, where one was made on a real cluster."""
     hints: int = 0
     solved: bool = False
     half_made: bool = False
@@ -67,7 +68,7 @@ class Progress:
 
 
 class Course:
-    """Methods raise ClusterError, whose message says what to type."""
+    """Starts, checks and ends a user's lessons. Methods raise ClusterError, whose message says what to type."""
 
     def __init__(self) -> None:
         state = os.environ.get("XDG_STATE_HOME") or Path.home() / ".local" / "state"
@@ -109,7 +110,7 @@ class Course:
             return NO_NAMESPACE if error.code == 404 else ""
         except (OSError, ClusterError):
             return NO_CLUSTER
-        return NO_NAMESPACE if "deletionTimestamp" in namespace["metadata"] else ""
+        return NO_NAMESPACE if is_deleting(namespace) else ""
 
     def start(self, word: str = "", seed: int | None = None) -> None:
         """Begins a lesson, by default the next, in place of the one under way."""

@@ -52,7 +52,9 @@ class Fault(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 
 
 class Lesson(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
-    """In every text, `{{name}}` stands for one of `values` or `choose`, for `namespace`, or for the folder `files`."""
+    """A text, an application with its faults, and the goals that judge a repair.
+
+    In every text, `{{name}}` stands for one of `values` or `choose`, for `namespace`, or for the folder `files`."""
 
     name: str
     chapter: str

@@ -5,6 +5,7 @@ from __future__ import annotations
 import urllib.error
 from typing import Any
 
+from navarch.api.objects import is_deleting
 from navarch.client import resources
 from navarch.client.interface import Resource
 from navarch.cluster.adminapi import AdminApi
@@ -31,7 +32,7 @@ KINDS = {
 
 
 class Place:
-    """Reads each kind once: make a new one to look again. Methods raise OSError."""
+    """Reads the exercise's objects, each kind once: make a new one to look again. Methods raise OSError."""
 
     def __init__(self, api: AdminApi, namespace: str, simulated: bool) -> None:
         self.api, self.namespace, self.simulated = api, namespace, simulated
@@ -57,7 +58,7 @@ class Place:
                 if error.code != 404:
                     raise
                 items = []
-            self._read[kind] = [item for item in items if "deletionTimestamp" not in item["metadata"]]
+            self._read[kind] = [item for item in items if not is_deleting(item)]
         return self._read[kind]
 
     def get(self, kind: str, name: str) -> Obj | None:

@@ -28,7 +28,9 @@ PROBE_SECONDS, ANSWER_SECONDS = 10.0, 5.0
 
 
 class MachineParts:
-    """`pods` has those of the node. Without `planes`, control planes are not shown."""
+    """Follows the runs of the parts, and serves their logs and use.
+
+    `pods` has the node's pods. Without `planes`, control planes are not shown."""
 
     def __init__(self, layout: MachineLayout, pods: Informer, planes: bool) -> None:
         self._layout, self._pods, self._planes = layout, pods, planes
@@ -53,7 +55,7 @@ class MachineParts:
         self._changed = changed
 
     def _look(self) -> None:
-        """The end of a process shows when the supervisor writes the pid of the next."""
+        """Reads the records anew. The end of a process shows when the supervisor writes the pid of the next."""
         seen = {place: each._replace(hangs=each.process in self._hanging) for place, each in self._find()}
         if seen != self.seen:
             self.seen = seen
@@ -122,7 +124,7 @@ class MachineParts:
         return part_log.read(self._layout.logs / f"{place.process}.log", wanted, options, ended)
 
     async def uses(self) -> Sequence[PartUse]:
-        """A part that has two pods for a moment is counted for one."""
+        """Returns what each part uses. One that has two pods for a moment is counted for one."""
         pods = {place: pod for pod in self.pods() if (place := place_of(pod))}
         living = {place: seen for place, seen in self.seen.items() if place in pods and seen.lives}
         processes = {place.process: seen for place, seen in living.items()}

@@ -31,7 +31,7 @@ class Place(NamedTuple):
     part: str
 
     def mirror_key(self, node: str) -> Key:
-        """The parts of a machine's second control plane have a 2 in their names."""
+        """Names the part's mirror pod. The parts of a machine's second control plane have a 2 in their names."""
         number = self.process.rpartition("-")[2]
         return Key(built_in.NAMESPACE, "-".join([self.part, *([number] if number.isdigit() else []), node]))
 
@@ -113,7 +113,7 @@ def status_of(pod: Obj, seen: Seen, node_ips: Sequence[str], now: float) -> Obj:
 
 
 def _container_status(pod: Obj, seen: Seen) -> Obj:
-    """It has no last state, since nobody keeps the exit code of a process."""
+    """Returns the status of the pod's one container. It has no last state, since nobody keeps the exit code of a process."""
     before, (container,) = shown(pod), pod["spec"]["containers"]
     restarts, started, last = before.get("restartCount", 0), rfc3339(seen.run.started), before.get("containerID", "")
     if last == seen.id:

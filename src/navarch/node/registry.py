@@ -45,7 +45,7 @@ class RegistrySpec:
     node: str
     port: int
     users: tuple[int, ...] = ()
-    """The ids of those on the node's machine who may push, besides root."""
+    """The ids of the users of the node's machine who may push, besides root."""
 
     @property
     def name(self) -> str:
@@ -53,7 +53,7 @@ class RegistrySpec:
 
 
 def spec_in(config_map: Obj | None) -> RegistrySpec | None:
-    """Returns None where the registry is off, or the ConfigMap makes no sense."""
+    """Reads the ConfigMap; returns None where the registry is off, or it makes no sense."""
     with suppress(ValueError):
         spec = config_file.decode(get(config_map or {}, "data", REGISTRY_FIELD) or "", RegistrySpec)
         return spec if 0 < spec.port < 1 << 16 else None

@@ -14,7 +14,7 @@ T = TypeVar("T", bound=Agent)
 
 
 class Restartable(Generic[T]):
-    """`make` builds the part for each of its runs, and `now` is the latest."""
+    """Runs a part, and restarts it when asked. `make` builds the part for each of its runs, and `now` is the latest."""
 
     def __init__(self, name: str, make: Callable[[], T], parts: Parts) -> None:
         self._name, self._make, self._parts = name, make, parts

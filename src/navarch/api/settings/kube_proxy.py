@@ -69,7 +69,7 @@ def config_map(pod_cidrs: Sequence[str]) -> Obj:
 
 
 def tree_of(obj: Obj) -> Obj:
-    """Raises ValueError."""
+    """Returns the file in the ConfigMap. Raises ValueError."""
     return files.tree_of(obj, FIELD, API_VERSION, KIND)
 
 

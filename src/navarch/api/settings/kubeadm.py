@@ -49,7 +49,7 @@ def config_map(editable: Editable, fixed: Obj) -> Obj:
 
 
 def tree_of(obj: Obj) -> Obj:
-    """Raises ValueError."""
+    """Returns the file in the ConfigMap. Raises ValueError."""
     return files.tree_of(obj, FIELD, API_VERSION, KIND)
 
 

@@ -13,7 +13,7 @@ DAEMON_SETS = GroupResource("apps", "daemonsets")
 DAEMON_SET_CONTROLLER = "system:serviceaccount:kube-system:daemon-set-controller"
 
 
-class _OfParts(BasePlugin):
+class _PartsPlugin(BasePlugin):
     def matches(self, request: AdmissionRequest) -> bool:
         writes = request.operation in ("CREATE", "UPDATE") and request.subresource in ("", "ephemeralcontainers")
         return request.resource in (PODS, DAEMON_SETS) and writes
@@ -22,7 +22,7 @@ class _OfParts(BasePlugin):
         return request.namespace == built_in.NAMESPACE
 
 
-class BuiltInPodProtection(_OfParts):
+class BuiltInPodProtection(_PartsPlugin):
     """Keeps anybody from making a pod that passes for a part, whose deletion would restart that part. It is asked first.
 
     Such pods come from their node, or from the DaemonSet that has the part's name. They take no debug containers."""
@@ -50,7 +50,7 @@ class BuiltInPodProtection(_OfParts):
             raise refuse(request, f"there is no image {built_in.IMAGES}{part}: only the cluster's own pods name it")
 
 
-class BuiltInPodImage(_OfParts):
+class BuiltInPodImage(_PartsPlugin):
     """Takes back the other image, or the further containers, that a webhook or a policy has given to a part's pod. It is asked last.
 
     With them the pod would stand for nothing, and could not start either."""

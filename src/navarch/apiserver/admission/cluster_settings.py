@@ -20,7 +20,7 @@ MAX_NAMED = 10
 
 
 class ClusterSettings(BasePlugin):
-    """Lets only those change the settings who may do everything, and only to what can be followed.
+    """Lets only administrators change the settings, and only to values that can be followed.
 
     `own_user` is the control plane, which writes there how things are."""
 

@@ -78,7 +78,7 @@ class LastHour:
         return found
 
     async def _ask(self, node: Obj, query: dict[str, str]) -> list[Obj] | None:
-        """Returns None where the node's kubelet is lost, hollow, not Navarch's, or says something else."""
+        """Asks a node for its series; None where its kubelet is lost, hollow, not Navarch's, or says something else."""
         if not speaks(node):
             return None
         try:

@@ -23,7 +23,7 @@ DNS_SERVICE = Key(built_in.NAMESPACE, DNS_NAME)
 
 
 def daemon_set(part: str) -> Obj:
-    """Its second label keeps it from adopting the pods of somebody else's servers."""
+    """Returns a part's DaemonSet. Its second label keeps it from adopting the pods of somebody else's servers."""
     labels = {"k8s-app": APPS[part], built_in.PART_LABEL: part}
     spec = built_in.spec_of(part) | {"nodeSelector": {built_in.NODE_LABEL: "true"}}
     return {
@@ -37,7 +37,7 @@ class Observed:
     part: str
     found: Obj | None
     selector: Obj
-    """That of the Service kube-dns, which has one where somebody else's servers are to answer."""
+    """The selector of the Service kube-dns, which has one where somebody else's servers are to answer."""
     pause: float
 
 

@@ -62,7 +62,7 @@ class Builder:
             self._environment["REGISTRY_AUTH_FILE"] = str(layout.docker_config)
 
     def build(self, build: Build, say: Callable[[str], None], quiet: bool) -> list[int]:
-        """Returns the TCP ports that the image exposes. The steps are shown on standard error."""
+        """Builds the image, and returns the TCP ports that it exposes. The steps are shown on standard error."""
         for base in needed_images(build.dockerfile.read_text(errors="replace"), build.arguments):
             if "@" not in base:  # an archive does not keep a digest, so buildah pulls these itself
                 self._take_from_node(base, say)

@@ -7,13 +7,14 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
 
+from navarch.api.objects import is_terminal
 from navarch.api.well_known import ENVOY_IMAGE
 from navarch.cluster.adminapi import AdminApi
 from navarch.cluster.errors import ClusterError
 from navarch.kubelet.cri import CriError, connect
 from navarch.machinery.image_names import normalised, short
 from navarch.machinery.trees import get
-from navarch.machinery.types import Obj
+from navarch.machinery.types import Obj, key_of
 from navarch.node import preload, runtime
 from navarch.node.config import NodeConfig
 from navarch.node.layout import MachineLayout
@@ -61,12 +62,8 @@ def _as_reported(image: Obj) -> Obj:
 
 
 def listed(held: Mapping[str, Sequence[Obj]], origins: Mapping[str, str], pods: Sequence[Obj]) -> list[Listed]:
-    """Makes the list from each node's images, as the CRI has them. Those with ids come first in `held`."""
-    users: dict[tuple[str, str], set[tuple[str, str]]] = {}
-    for pod in pods:
-        for used, asked in _used(pod):
-            who = f"{pod['metadata']['namespace']}/{pod['metadata']['name']}"
-            users.setdefault((pod["spec"].get("nodeName", ""), used), set()).add((who, asked))
+    """Makes the list from each node's images, as the CRI has them. Nodes that tell ids must come first in `held`."""
+    users = _users(pods)
     found: dict[tuple[str, str], Listed] = {}
     for node, images in held.items():
         for image in images:
@@ -94,9 +91,18 @@ def _origin(name: str, origins: Mapping[str, str]) -> str:
     return "" if "@" in name or name.startswith("sha256:") else "pulled"
 
 
+def _users(pods: Sequence[Obj]) -> dict[tuple[str, str], set[tuple[str, str]]]:
+    """Returns, by node and image, the pods that use it, each with the name that it asked for."""
+    users: dict[tuple[str, str], set[tuple[str, str]]] = {}
+    for pod in pods:
+        for used, asked in _used(pod):
+            users.setdefault((pod["spec"].get("nodeName", ""), used), set()).add((str(key_of(pod)), asked))
+    return users
+
+
 def _used(pod: Obj) -> Iterator[tuple[str, str]]:
     """Yields the image that each container runs, and the name that it asks for. Before its start, both are that name."""
-    if get(pod, "status", "phase") in ("Succeeded", "Failed"):
+    if is_terminal(pod):
         return
     for kind in KINDS_OF_CONTAINERS:
         running = {each["name"]: each.get("imageID") for each in get(pod, "status", f"{kind}Statuses") or ()}

@@ -6,6 +6,7 @@ import time
 import urllib.error
 from collections.abc import Collection
 
+from navarch.client.resources import CONFIG_MAPS
 from navarch.cluster import processes
 from navarch.cluster.adminapi import AdminApi
 from navarch.cluster.config import ClusterConfig
@@ -21,12 +22,14 @@ HOSTING = Key("kube-public", "local-registry-hosting")
 
 
 def current(api: AdminApi) -> RegistrySpec | None:
-    """Returns None where the registry is off. Raises OSError."""
+    """Reads how the registry is set up; None where it is off. Raises OSError."""
     return spec_in(_ask(api, "GET", REGISTRY))
 
 
 def turn_on(config: ClusterConfig, port: int | None, users: Collection[int]) -> RegistrySpec:
-    """Returns once the registry listens. Users who were let in before stay so. Raises ClusterError and OSError."""
+    """Turns the registry on, and waits until it listens. Users who were let in before stay so.
+
+    Raises ClusterError and OSError."""
     api = AdminApi.of(config)
     before = current(api)
     if before and before.node != config.node_name:
@@ -59,13 +62,13 @@ def turn_off(config: ClusterConfig) -> None:
 
 def _write(api: AdminApi, key: Key, data: Obj) -> None:
     if _ask(api, "PATCH", key, {"data": data}) is None:
-        api.request("POST", f"/api/v1/namespaces/{key.namespace}/configmaps", {"metadata": key._asdict(), "data": data})
+        api.request("POST", CONFIG_MAPS.path(key.namespace), {"metadata": key._asdict(), "data": data})
 
 
 def _ask(api: AdminApi, method: str, key: Key, body: Obj | None = None) -> Obj | None:
-    """Returns None where there is no such ConfigMap."""
+    """Sends a request about a ConfigMap; returns None where there is none."""
     try:
-        return api.request(method, f"/api/v1/namespaces/{key.namespace}/configmaps/{key.name}", body)
+        return api.request(method, CONFIG_MAPS.path(*key), body)
     except urllib.error.HTTPError as error:
         if error.code != 404:
             raise
