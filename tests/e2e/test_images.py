@@ -79,6 +79,13 @@ def test_a_broken_archive_is_refused(cluster: Cluster, tmp_path: Path, busybox: 
     assert done.returncode == 1 and "could not be loaded: its compression is broken" in done.stderr
 
 
+def test_an_archive_with_a_hostile_name_is_refused(cluster: Cluster, tmp_path: Path, busybox: Path) -> None:
+    oci_archive(busybox, tmp_path / "odd.tar", "--odd:\x1b[2J\nunpacking \n1")
+    done = cluster.navarch("image", "load", str(tmp_path / "odd.tar"), check=False)
+    assert done.returncode == 1 and "no name that a pod could use" in done.stderr and "\x1b" not in done.stderr
+    assert "--odd" not in ctr(cluster.config.layout, "images", "list", "--quiet")
+
+
 def test_the_sandbox_image_comes_back(cluster: Cluster, namespace: str) -> None:
     ctr(cluster.config.layout, "images", "remove", "--sync", PAUSE_IMAGE)
     runs(cluster, namespace, "after", "busybox")

@@ -70,7 +70,7 @@ def _load(nodes: Sequence[NodeConfig], file: Path, origin: str, what: str) -> li
     try:
         return preload.load_into_all([node.layout for node in nodes], file, origin)
     except (RuntimeError, OSError) as error:
-        raise click.ClickException(f"{what} could not be loaded: {error}") from None
+        raise click.ClickException(printable(f"{what} could not be loaded: {error}")) from None
 
 
 @contextmanager

@@ -8,6 +8,7 @@ import fcntl
 import gzip
 import lzma
 import os
+import re
 import shutil
 import socket
 import tarfile
@@ -36,6 +37,8 @@ COMPRESSIONS: Mapping[bytes, Callable[..., Any]] = {
     b"\xfd7zXZ\x00": lzma.open,
 }
 """First bytes -> how such a file is read."""
+UNPACKED = re.compile(r"^unpacking (.*?) \((\w+:[0-9a-f]{64,})\)", re.MULTILINE | re.DOTALL)
+"""The runtime's line about an imported image. It takes any text as a name."""
 EXAMPLE_IMAGES = {"busybox": "busybox:latest", "nginx": "nginx:latest"}
 """Recipe -> image name: what is built where no registry can be reached."""
 
@@ -59,8 +62,12 @@ def load(layout: MachineLayout, path: Path, origin: str = "") -> list[str]:
         found = _imported(layout, plain) or _imported(
             layout, plain, "--digests"
         )  # an image without a name has its digest
-    names = [_renamed(layout, name, digest) for name, digest in found.items()]
+    renamed = {name: _renamed(layout, name, digest) for name, digest in found.items()}
+    names = [whole for whole in renamed.values() if whole]
     remember(layout, {name: origin for name in names if name != PAUSE_IMAGE})
+    if odd := [name for name, whole in renamed.items() if not whole]:
+        ctr(layout, "images", "remove", "--", *odd)
+        raise RuntimeError(f"it calls an image {odd[0][:200]!r}, which is no name that a pod could use")
     return names
 
 
@@ -87,8 +94,7 @@ def _imported(layout: MachineLayout, path: Path, *options: str) -> dict[str, str
         if "not defined: -local" not in str(error):
             raise
         printed = ctr(layout, *command, timeout=IMPORT_SECONDS)
-    lines = [line.split() for line in printed.splitlines() if line.startswith("unpacking ")]
-    return {words[1]: words[2].partition(")")[0].strip("(") for words in lines}
+    return dict(UNPACKED.findall(printed))
 
 
 @contextlib.contextmanager
@@ -111,15 +117,16 @@ def _plain(path: Path, directory: Path) -> Generator[Path]:
 
 
 def _renamed(layout: MachineLayout, name: str, digest: str) -> str:
-    """The image's whole name; its digest is one as well. An OCI archive may call it `app:1`, which the runtime would keep as
-    it is, and then find the image by no name at all."""
+    """Gives an image its whole name, and one with its digest. Returns the first; empty where `name` is none of an image.
+
+    An OCI archive may call it `app:1`, which the runtime would keep as it is, and then find the image by no name at all."""
     from navarch.machinery.image_names import normalised
 
     try:
         whole = normalised(name)
         by_digest = f"{whole.partition('@')[0].rpartition(':')[0]}@{digest}" if "@" not in whole else whole
     except ValueError:
-        return name
+        return ""
     for other in {whole, by_digest} - {name}:
         ctr(layout, "images", "tag", "--force", name, other)
     if whole != name:
