@@ -160,9 +160,10 @@ def test_an_ingress_fans_out_and_gets_a_new_certificate_without_a_failed_request
     wait_for("no proxy", lambda: not shop.get("daemonsets,services", "-nkube-system", "-lnavarch.io/proxy")["items"])
 
 
-def test_the_lesson_on_ingress_ends_with_a_shop_that_answers(three_nodes: Cluster, tmp_path: Path) -> None:
+@pytest.mark.parametrize("lesson", ["ingress", "https"])
+def test_a_lesson_ends_with_a_shop_that_answers(three_nodes: Cluster, lesson: str, tmp_path: Path) -> None:
     def answers(learner: Learner) -> None:
         curl = next(line for line in commands(learner.exercise().text) if line.startswith("curl"))
         wait_for("the shop answers", lambda: "The shop is open" in learner.shell(curl))
 
-    play_every_fault(three_nodes, "ingress", tmp_path, answers)
+    play_every_fault(three_nodes, lesson, tmp_path, answers)

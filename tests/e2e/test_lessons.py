@@ -11,8 +11,8 @@ from tests.support.lessons import Learner, commands, play_every_fault
 
 from navarch.learn.lesson import lessons
 
-REAL = [lesson.name for lesson in lessons() if lesson.cluster == "real" and lesson.name != "ingress"]
-"""The lesson on Ingress starts a proxy, and is played in test_ingress.py."""
+REAL = [lesson.name for lesson in lessons() if lesson.cluster == "real" and lesson.name not in ("ingress", "https")]
+"""The lessons on Ingress and HTTPS start a proxy, and are played in test_ingress.py."""
 
 
 @pytest.mark.parametrize("lesson", REAL)

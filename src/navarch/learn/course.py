@@ -19,6 +19,7 @@ from navarch.cluster.errors import ClusterError
 from navarch.host import config_file
 from navarch.host.files import exclusively
 from navarch.learn import real, simulated
+from navarch.learn.certificates import with_certificates
 from navarch.learn.exercise import judge, set_up
 from navarch.learn.lesson import Lesson, exercise, files_of, find, lessons
 from navarch.learn.place import Place
@@ -144,7 +145,7 @@ class Course:
         access = kubeconfig.renamed(access, CONTEXT)
         access["contexts"][0]["context"]["namespace"] = attempt.namespace
         kubeconfig.use_context(access)
-        lesson = self.current()[1]
+        lesson = with_certificates(self.current()[1], RealWorld().now())
         self._files.mkdir(exist_ok=True)
         for name, text in files_of(lesson).items():
             (self._files / name).write_text(text)

@@ -7,8 +7,9 @@ from typing import Any
 
 import msgspec
 
-from navarch.api.objects import condition_of, is_ready, is_terminal, labels_of, selects
+from navarch.api.objects import condition_of, controller_of, is_ready, is_terminal, labels_of, selects
 from navarch.learn.place import Place
+from navarch.machinery.clock import RealWorld
 from navarch.machinery.types import Obj
 
 IMAGES = ("nginx", "nginx:latest")
@@ -145,6 +146,41 @@ class Routes(Goal, frozen=True):
         return ""
 
 
+class Secures(Goal, frozen=True):
+    """An Ingress has a certificate for a host, which the proxy can use, and which is of that host and of this time."""
+
+    host: str
+
+    def wrong(self, place: Place) -> Iterator[str]:
+        from navarch.ingress.matching import covers  # lazily, so that the commands start fast
+        from navarch.ingress.model import ANY_HOST
+
+        names = [
+            entry.get("secretName", "")
+            for ingress in place.all("ingress")
+            for entry in ingress["spec"].get("tls", ())
+            if any(rule.get("host") == self.host for rule in ingress["spec"].get("rules", ()))
+            and any(covers(host, self.host) for host in entry.get("hosts") or [ANY_HOST])
+        ]
+        if not names:
+            yield f"No Ingress names a certificate for {self.host}."
+        yield from filter(None, (self._trouble(name, place) for name in names))
+
+    def _trouble(self, name: str, place: Place) -> str:
+        from navarch.ingress.certificates import read_certificate
+        from navarch.why.tls_secret import chain_of, untimely, wrong_host
+
+        if not (secret := place.get("secret", name)):
+            return "The Ingress names a Secret that is not there."
+        try:
+            chain = chain_of(read_certificate(secret).chain.encode())
+        except ValueError:
+            return f"Secret {name} has no certificate with its key."
+        if untimely(chain[0], RealWorld().now()) or wrong_host(secret, [self.host], "the Ingress"):
+            return f"Visitors would refuse the certificate in Secret {name}."
+        return ""
+
+
 class Keeps(Goal, frozen=True):
     """The pods of a Deployment have a bound claim at a path."""
 
@@ -186,6 +222,25 @@ class Scales(Goal, frozen=True):
                 yield f"The autoscaler cannot work out a percentage for the pods of {name}."
 
 
+class Requests(Goal, frozen=True):
+    """Every simulated pod of a workload requests at least the CPU and memory that it uses, and at most so many times that."""
+
+    at_most_times: int
+
+    def wrong(self, place: Place) -> Iterator[str]:
+        from navarch.api.podspec.resources import amount, requests_of
+        from navarch.sim.hollow_nodes import use_of
+
+        for pod in (each for each in place.all("pod") if controller_of(each)):  # not one that is only tried out
+            requests = requests_of(pod["spec"])
+            for name, quantity in use_of(pod).items():
+                used, requested = amount(name, quantity) * len(pod["spec"]["containers"]), requests.get(name, 0)
+                if requested < used:
+                    yield f"A pod uses more {name} than it requests."
+                elif requested > used * self.at_most_times:
+                    yield f"A pod requests more than {self.at_most_times} times the {name} that it uses."
+
+
 class Rights(Goal, frozen=True):
     """A user may do some things and not others, each written `VERB RESOURCE`."""
 
@@ -202,7 +257,7 @@ class Rights(Goal, frozen=True):
                 yield f"{self.user} may {deed}, and should not."
 
 
-AnyGoal = Listens | Runs | Empty | Has | Answers | Routes | Keeps | Scales | Rights
+AnyGoal = Listens | Runs | Empty | Has | Answers | Routes | Secures | Keeps | Scales | Requests | Rights
 
 
 def _trouble(pod: Obj, place: Place) -> str:

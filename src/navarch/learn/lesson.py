@@ -68,6 +68,9 @@ class Lesson(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     choose: dict[str, list[str]] = {}
     """The seed picks one of each."""
     files: dict[str, str] = {}
+    certified: str = ""
+    """A host, for which the learner gets the files tls.crt, tls.key and ca.crt. In the setup, `good_certificate`,
+    `expired_certificate` and `foreign_certificate` (of another host) then stand for the `stringData` of a Secret."""
     setup: list[Step] = []
     faults: list[Fault] = []
     goals: list[AnyGoal] = []

@@ -91,6 +91,12 @@ def take_over(nodes: Iterable[Obj], pods: Iterable[Obj]) -> Takeover:
     return Takeover(list(ready), generations)
 
 
+def use_of(pod: Obj) -> dict[str, Quantity]:
+    """Returns the cpu and memory that each of a pod's containers uses on a hollow node. Raises ValueError."""
+    notes = pod["metadata"].get("annotations") or {}
+    return {name: Quantity.of(notes.get(PREFIX + name, usual)) for name, usual in (("cpu", "1m"), ("memory", "1Mi"))}
+
+
 def _is_ready(node: Obj) -> bool:
     return any(c["type"] == "Ready" and c["status"] == "True" for c in node["status"].get("conditions") or ())
 
@@ -309,9 +315,8 @@ class HollowUse:
             status, meta = pod.get("status") or {}, pod["metadata"]
             if status.get("phase") != "Running" or self._taken.keeps(pod):  # made-up use would move autoscalers
                 continue
-            notes = meta.get("annotations") or {}
-            rate = Quantity.of(notes.get(f"{PREFIX}cpu", "1m")).nano / NANO
-            bytes_used = Quantity.of(notes.get(f"{PREFIX}memory", "1Mi")).value()
+            use = use_of(pod)
+            rate, bytes_used = use["cpu"].nano / NANO, use["memory"].value()
             started = parse_time(status["startTime"])
             spent, until = self._spent.get(meta["uid"], (0.0, started))
             spent += rate * max(0.0, now - until)

@@ -79,6 +79,7 @@ def test_the_solution_repairs_the_fault(learner: Learner, lesson: str, seed: int
             """kubectl patch deployment notes --type=merge -p '{"spec":{"template":{"spec":{"volumes":[{"name":"data"}]}}}}'""",
             "has no claim at /data",
         ),
+        ("monitoring", "kubectl set resources deployment cache --requests=memory=2Gi", "3 times the memory"),
         ("users", "kubectl create clusterrolebinding all --clusterrole=cluster-admin --user=kim", "should not"),
     ],
 )
@@ -86,6 +87,13 @@ def test_a_way_around_the_task_does_not_pass(learner: Learner, lesson: str, line
     learner.learn("start", lesson, "--seed", "0")
     learner.shell(line)
     wait_for(said, lambda: said in learner.wrong())
+
+
+def test_kubectl_top_shows_the_use_that_the_lesson_on_monitoring_judges(learner: Learner) -> None:
+    _, top, requests = commands(learner.learn("start", "monitoring", "--seed", "0"))
+    wait_for("all run", lambda: learner.shell("kubectl get pods").count("Running") == 3)
+    assert "memory:64Mi" in learner.shell(f"{requests} | grep cache")
+    wait_for("figures", lambda: "450Mi" in learner.shell(top))
 
 
 def test_another_repair_passes_and_a_reset_takes_it_back(learner: Learner) -> None:

@@ -2,7 +2,8 @@ chapter: The way in, and data
 title: "Ingress: one door for many applications"
 cluster: real
 text: |
-  A Service of type LoadBalancer gets an address outside the cluster, and in a cloud each of them costs money. For web
+  A Service's address works only inside the cluster. One of type NodePort also has a port on every node.
+  One of type LoadBalancer gets an address outside the cluster, and in a cloud each of them costs money. For web
   traffic one is enough: a proxy behind it reads the host and path of each request, and picks a Service. An Ingress is
   a set of such rules, and its class says which proxy is to follow them.
 
@@ -12,7 +13,7 @@ text: |
     kubectl get ingress,services
     curl -sSi --noproxy '*' -m 5 -H 'Host: {{namespace}}.test' http://$(kubectl get ingress shop -o jsonpath='{.status.loadBalancer.ingress[0].ip}')/
 task: Requests for the host {{namespace}}.test should reach the shop, and do not. Repair the Ingress.
-afterwards: Try the curl line again. For HTTPS, an Ingress names a Secret with a certificate under `tls`.
+afterwards: Try the curl line again. One more rule would lead another host, or a path, to another Service.
 values: {host: "{{namespace}}.test", service: shop, port: "80"}
 setup:
   - create: |
