@@ -117,7 +117,7 @@ def listing(progress: Progress) -> str:
     now = progress.attempt
     same = (
         f"This gives somebody else your very exercise: `navarch learn start {now.lesson} --seed {now.seed}`"
-        if now
+        if now and any(each.name == now.lesson and each.faults for each in lessons())
         else ""
     )
     onwards = [*_onwards(progress)[:1], ("navarch learn start 6", "any lesson")]
