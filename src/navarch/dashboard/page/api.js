@@ -8,10 +8,10 @@ const DISCOVERY = "application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscov
 export const token = new Shared(sessionStorage.getItem("token") ?? "");
 token.listeners.add(() => sessionStorage.setItem("token", token.value));
 
-/** The viewer: `{user: {username, groups}, context, namespace, routes}`. `routes` are the gateway's local ones, if there is one. */
+/** The viewer: `{user: {username, groups}, context, routes}`. `routes` are the gateway's local ones, if there is one. */
 export const session = new Shared(null);
 
-/** All that the server serves: `{group, version, apiVersion, plural, kind, namespaced, verbs, shortNames, subresources, id}`. */
+/** All that the server serves: `{group, apiVersion, plural, kind, namespaced, verbs, shortNames, subresources, id}`. */
 export const resources = new Shared([]);
 
 /** A refusal, with the fields of its Status. `code` is 0 where nobody answered. */
@@ -62,6 +62,11 @@ export function withQuery(path, parameters) {
   return query ? `${path}?${query}` : path;
 }
 
+/** Returns one term of a field selector. */
+export const fieldIs = (field, value) => `${field}=${value.replace(/[\\,=]/g, "\\$&")}`;
+
+export const controllerOf = (object) => object.metadata.ownerReferences?.find((owner) => owner.controller);
+
 export function pathOf(resource, namespace = "", name = "", subresource = "") {
   const parts = [
     ...(resource.namespaced && namespace ? ["namespaces", namespace] : []),
@@ -96,18 +101,14 @@ export async function discover() {
       for (const { resource: plural, responseKind, scope, verbs = [], shortNames = [], subresources = [] } of entries) {
         const id = group ? `${plural}.${group}` : plural;
         if (found.has(id) || !responseKind?.kind) continue;
-        const names = {
+        const fresh = {
           id,
           group,
-          version,
           plural,
           shortNames,
+          verbs,
           kind: responseKind.kind,
           apiVersion: group ? `${group}/${version}` : version,
-        };
-        const fresh = {
-          ...names,
-          verbs,
           namespaced: scope === "Namespaced",
           subresources: subresources.map((each) => each.subresource),
         };
@@ -123,6 +124,6 @@ export async function discover() {
 export async function can(verb, resource, namespace = "", name = "", subresource = "") {
   const resourceAttributes = { verb, group: resource.group, resource: resource.plural, namespace, name, subresource };
   const body = { apiVersion: "authorization.k8s.io/v1", kind: "SelfSubjectAccessReview", spec: { resourceAttributes } };
-  return (await request("/apis/authorization.k8s.io/v1/selfsubjectaccessreviews", { method: "POST", body })).status
-    .allowed;
+  const review = await request("/apis/authorization.k8s.io/v1/selfsubjectaccessreviews", { method: "POST", body });
+  return review.status.allowed;
 }

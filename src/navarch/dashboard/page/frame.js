@@ -20,10 +20,10 @@ const applyTheme = () => localStorage.setItem("theme", (document.documentElement
 theme.listeners.add(applyTheme);
 applyTheme();
 
-function Navigation({ open }) {
+function Navigation({ open, onChoose }) {
   const [view = "", id] = useShared(route).parts;
   const link = (href, label, current) =>
-    html`<li><a href=${href} aria-current=${current ? "page" : null}>${label}</a></li>`;
+    html`<li><a href=${href} aria-current=${current ? "page" : null} onClick=${onChoose}>${label}</a></li>`;
   return html`<nav id="navigation" class=${open && "open"} aria-label="Views and kinds">
     <div class="brand"><img src="icon.svg" alt="" width="26" height="26" /><b>Navarch</b><small title="Context">${session.value.context}</small></div>
     <ul>${link("#/", "Map", view === "")} ${link("#/learn", "Learn", view === "learn")} ${link("#/kinds", "All kinds", view === "kinds")}</ul>
@@ -36,9 +36,7 @@ function Navigation({ open }) {
 
 /** Asks again what is served whenever a definition of a custom resource changes. */
 function useFreshDiscovery() {
-  const { items, loaded, error } = useLive(resourceNamed("customresourcedefinitions.apiextensions.k8s.io"), {
-    table: true,
-  });
+  const { items, loaded, error } = useLive(resourceNamed("customresourcedefinitions.apiextensions.k8s.io"), { table: true });
   const known = useRef(false);
   useEffect(() => {
     const changed = known.current || items.some((row) => !resourceNamed(row.metadata.name));
@@ -129,7 +127,7 @@ export function Frame({ children }) {
       <${Connection} />
       <${Viewer} />
     </header>
-    <${Navigation} open=${menu} />
+    <${Navigation} open=${menu} onChoose=${() => setMenu(false)} />
     <main ref=${main} tabindex="0" onClick=${() => setMenu(false)}>${children}</main>
     ${searching && html`<${Search} onClose=${() => setSearching(false)} />`}
   </div>`;

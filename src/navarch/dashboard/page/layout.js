@@ -1,9 +1,11 @@
 // Decides what the map shows: which pods are in which box, what stands behind each way in, and what is not well.
+import { controllerOf } from "./api.js";
 import { cellReader, isUnwell, judge, rank } from "./health.js";
+import { naturally } from "./ui.js";
 
 export const keyOf = ({ kind, metadata }) => `${kind}/${metadata.namespace ?? ""}/${metadata.name}`;
-const byName = (a, b) => (a.key < b.key ? -1 : 1);
-const worstFirst = (a, b) => rank(a.health) - rank(b.health) || byName(a, b);
+const byKey = (a, b) => (a.key < b.key ? -1 : 1);
+const worstFirst = (a, b) => rank(a.health) - rank(b.health) || byKey(a, b);
 
 /** Returns what the map knows of each row of a list: `{object, key, name, health, cell(name)}`. */
 export function entries({ resource, items, columns }) {
@@ -35,10 +37,8 @@ export const isClusters = ({ object: { kind, metadata } }) =>
 export function boxes(nodes, pods) {
   const placed = Map.groupBy(pods, (pod) => pod.cell("node").replace("<none>", ""));
   const listed = new Map(nodes.map((node) => [node.name, node]));
-  const names = [...new Set([...placed.keys(), ...listed.keys()])].sort(
-    new Intl.Collator("en", { numeric: true }).compare,
-  );
-  const found = names.map((name) => ({ name, node: listed.get(name), pods: (placed.get(name) ?? []).sort(byName) }));
+  const names = [...new Set([...placed.keys(), ...listed.keys()])].sort(naturally);
+  const found = names.map((name) => ({ name, node: listed.get(name), pods: (placed.get(name) ?? []).sort(byKey) }));
   const isCalm = (box) =>
     !!box.name && !isUnwell(box.node?.health) && !box.pods.some((pod) => pod.health === "failing");
   return found.length > 12 ? found.sort((a, b) => isCalm(a) - isCalm(b)) : found.sort((a, b) => !a.name - !b.name);
@@ -57,32 +57,21 @@ function podsByLabel(pods, wanted) {
   return index;
 }
 
-const controllerOf = ({ object }) => object.metadata.ownerReferences?.find((owner) => owner.controller);
-
 /** Whether a Service is meant to have no pods: an operator has made it, or its workload is scaled to 0. */
 function isIdle(service, selector, resting) {
   const selects = ({ object, name, cell }) =>
     object.metadata.namespace === service.object.metadata.namespace &&
     (name === service.name || selector.every((pair) => cell("selector")?.split(",").includes(pair)));
-  return controllerOf(service)?.apiVersion.includes(".") || resting.some(selects);
+  return controllerOf(service.object)?.apiVersion.includes(".") || resting.some(selects);
 }
 
 /** Returns each Service as a way in: its entry with `pods`, how many are `ready`, and a `note`. One without a selector has `pods` null. */
 export function serviceWays(services, pods, workloads) {
   const resting = workloads.filter(({ cell }) => cell("ready") === "0/0");
-  const index = podsByLabel(
-    pods,
-    new Set(
-      services.flatMap((service) =>
-        service
-          .cell("selector")
-          .split(",")
-          .map((pair) => pair.split("=")[0]),
-      ),
-    ),
-  );
-  return services.map((service) => {
-    const selector = service.cell("selector") === "<none>" ? [] : service.cell("selector").split(",");
+  const selectorOf = ({ cell }) => (cell("selector") === "<none>" ? [] : cell("selector").split(","));
+  const index = podsByLabel(pods, new Set(services.flatMap(selectorOf).map((pair) => pair.split("=")[0])));
+  return services.toSorted(byKey).map((service) => {
+    const selector = selectorOf(service);
     const [fewest] = selector
       .map((pair) => index.get(`${service.object.metadata.namespace} ${pair}`) ?? [])
       .sort((a, b) => a.length - b.length);
@@ -127,14 +116,18 @@ function door({ object, note, backends, hasAddress }, services) {
   };
 }
 
+/** Returns the Services that an Ingress or a route sends requests to, as `{namespace, name}`; none for another kind. */
+export function backendsOf({ kind, spec, metadata: { namespace } }) {
+  const rules = spec?.rules ?? [];
+  const ofIngress = () => [spec?.defaultBackend, ...rules.flatMap((rule) => rule.http?.paths ?? []).map((path) => path.backend)].map((to) => to?.service);
+  const ofRoute = () => rules.flatMap((rule) => rule.backendRefs ?? []).filter((to) => (to.kind ?? "Service") === "Service");
+  const found = kind === "Ingress" ? ofIngress() : /^(HTTP|GRPC)Route$/.test(kind) ? ofRoute() : [];
+  return found.filter(Boolean).map((to) => ({ namespace, ...to }));
+}
+
 function ofIngress(ingress) {
-  const { rules = [], defaultBackend } = ingress.spec ?? {};
-  const names = [defaultBackend, ...rules.flatMap((rule) => rule.http?.paths.map((path) => path.backend) ?? [])].map(
-    (backend) => backend?.service?.name,
-  );
-  const backends = names.filter(Boolean).map((name) => ({ name, namespace: ingress.metadata.namespace }));
-  const note = [...new Set(rules.map((rule) => rule.host ?? "*"))].join(", ");
-  return { object: ingress, note, backends, hasAddress: ingress.status?.loadBalancer?.ingress?.length };
+  const note = [...new Set(ingress.spec?.rules?.map((rule) => rule.host ?? "*"))].join(", ");
+  return { object: ingress, note, backends: backendsOf(ingress), hasAddress: ingress.status?.loadBalancer?.ingress?.length };
 }
 
 function ofGateway(gateway, routes) {
@@ -144,18 +137,12 @@ function ofGateway(gateway, routes) {
         keyOf({ kind, metadata: { name, namespace } }) === keyOf(gateway),
     ),
   );
-  const backends = own.flatMap(({ spec, metadata }) =>
-    (spec.rules ?? [])
-      .flatMap((rule) => rule.backendRefs ?? [])
-      .filter(({ kind = "Service" }) => kind === "Service")
-      .map((ref) => ({ namespace: metadata.namespace, ...ref })),
-  );
   const addresses = gateway.status?.addresses?.map((address) => address.value) ?? [];
   const hosts = [...new Set(own.flatMap((route) => route.spec.hostnames ?? []))];
   return {
     object: gateway,
     note: (hosts.length ? hosts : addresses).join(", "),
-    backends,
+    backends: own.flatMap(backendsOf),
     hasAddress: addresses.length,
   };
 }
@@ -173,10 +160,10 @@ export function doors({ ingresses, gateways, routes }, serviceWays, shown) {
 function history(others) {
   const jobs = others.filter(({ object }) => object.kind === "Job");
   const over = new Set();
-  for (const runs of Map.groupBy(jobs, (job) => controllerOf(job)?.uid ?? job.key).values()) {
+  for (const runs of Map.groupBy(jobs, (job) => controllerOf(job.object)?.uid ?? job.key).values()) {
     const created = (job) => job.object.metadata.creationTimestamp;
     const last = runs.filter((job) => job.health === "done").map(created).sort().at(-1) ?? "";
-    const ofCron = (job) => controllerOf(job)?.kind === "CronJob";
+    const ofCron = (job) => controllerOf(job.object)?.kind === "CronJob";
     for (const job of runs) if (job.health === "done" || (ofCron(job) && job.health === "failing" && created(job) < last)) over.add(job.key);
   }
   const whole = new Set(others.filter(({ health }) => health === "well").map(({ key }) => key));
@@ -197,7 +184,7 @@ export function troubles({ nodes, pods, others, ways }) {
   const isOver = history(others);
   const unwell = (found) => found.filter((entry) => isUnwell(entry.health) && !isOver(entry));
   const workload = (pod) => `${pod.object.metadata.namespace}/${workloadOf(pod.object)}`;
-  const alike = Map.groupBy(unwell(pods).sort(byName), (pod) => `${workload(pod)} ${pod.cell("status")}`);
+  const alike = Map.groupBy(unwell(pods).sort(byKey), (pod) => `${workload(pod)} ${pod.cell("status")}`);
   const told = new Set(unwell(pods).map(workload));
   const failingWays = new Set(ways.filter((way) => way.health === "failing").map((way) => way.key));
   const isAccountedFor = (way) =>

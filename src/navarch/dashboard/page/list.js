@@ -1,5 +1,5 @@
 // The list of a kind: the Table that kubectl prints, live, with only the rows in the page that are in sight.
-import { resources } from "./api.js";
+import { fieldIs, resources } from "./api.js";
 import { cellReader, isUnwell, judge } from "./health.js";
 import { titleOf } from "./kinds.js";
 import { useLive } from "./live.js";
@@ -37,7 +37,7 @@ function hrefOfRow(resource, row, cell) {
 function Row({ resource, row, cell, number, columns, health, height, explained, now }) {
   const [first, ...others] = columns.map((column) => textOf(row, column, now));
   return html`<tr aria-rowindex=${number + 2} style=${{ height: `${height}px` }}>
-    <td>${health && html`<${Mark} health=${health} />`}</td>
+    <td><${Mark} health=${health} /></td>
     <th scope="row">
       <a href=${hrefOfRow(resource, row, cell)} title=${first}>${first || row.metadata.name}</a>
       ${isEvents(resource) && html`<span class="message" title=${cell(row, "message")}>${cell(row, "message")}</span>`}
@@ -57,9 +57,7 @@ function Heading({ name, sort, hidden }) {
 /** Moves the focus to the next or the last row's link. */
 function onArrow(event) {
   const row = event.target.closest("tr");
-  const link = { ArrowDown: row?.nextElementSibling, ArrowUp: row?.previousElementSibling }[event.key]?.querySelector(
-    "a",
-  );
+  const link = { ArrowDown: row?.nextElementSibling, ArrowUp: row?.previousElementSibling }[event.key]?.querySelector("a");
   if (!link) return;
   event.preventDefault();
   link.focus();
@@ -108,7 +106,7 @@ function Tools({ query, hasWide }) {
 export function ListPage({ resource }) {
   const { query } = useShared(route);
   const chosen = useShared(namespace);
-  const fields = resource.id === "pods" && query.node ? `spec.nodeName=${query.node}` : "";
+  const fields = resource.id === "pods" && query.node ? fieldIs("spec.nodeName", query.node) : "";
   const { items, columns: definitions, loaded, error } = useLive(resource, { namespace: chosen, fields, table: true });
   const { filter = "", unwell, wide, sort = isEvents(resource) ? "Last Seen" : "Health" } = query;
   const namespaces = resource.namespaced && !chosen;

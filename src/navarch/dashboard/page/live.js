@@ -1,6 +1,6 @@
 // Lists that follow the cluster: a list, then a watch over a WebSocket. Components that ask for the same share one.
-import { TABLE, pathOf, request, socket, token, withQuery } from "./api.js";
-import { Shared, useLayoutEffect, useShared } from "./ui.js";
+import { TABLE, fieldIs, pathOf, request, socket, token, withQuery } from "./api.js";
+import { Shared, useLayoutEffect, useShared, visible } from "./ui.js";
 
 const REDRAW_MS = 250; // changes are gathered for so long
 const LINGER_MS = 5000; // a list that nobody shows is kept for so long, since the next view often wants it
@@ -59,7 +59,7 @@ class List extends Shared {
 
   again(milliseconds, relist = true) {
     if (relist) this.version = "";
-    this.timer = setTimeout(() => document.hidden || this.start(), milliseconds);
+    this.timer = setTimeout(() => visible.value && this.start(), milliseconds);
   }
 
   longerPause() {
@@ -81,22 +81,11 @@ class List extends Shared {
     const { apiVersion, kind } = this.resource;
     const seen = Date.now();
     if (!this.table) return objects.map((object) => ({ ...object, apiVersion, kind }));
-    return (answer.rows ?? []).map(({ cells, object }) => ({
-      apiVersion,
-      kind,
-      metadata: object.metadata,
-      cells,
-      seen,
-    }));
+    return (answer.rows ?? []).map(({ cells, object }) => ({ apiVersion, kind, metadata: object.metadata, cells, seen }));
   }
 
   watch() {
-    const path = withQuery(this.path, {
-      ...this.query,
-      watch: true,
-      resourceVersion: this.version,
-      allowWatchBookmarks: true,
-    });
+    const path = withQuery(this.path, { ...this.query, watch: true, resourceVersion: this.version, allowWatchBookmarks: true });
     const began = Date.now();
     this.socket = socket(path, [this.table ? "table.navarch.io" : "watch.navarch.io"]);
     this.socket.onmessage = ({ data }) => this.take(JSON.parse(data));
@@ -130,7 +119,7 @@ class List extends Shared {
  * Their metadata is brief, unless `table` is "Metadata".
  */
 export function useLive(resource, { namespace = "", name = "", labels = "", fields = "", table = false } = {}) {
-  const fieldSelector = [fields, name && `metadata.name=${name.replace(/[\\,=]/g, "\\$&")}`].filter(Boolean).join();
+  const fieldSelector = [fields, name && fieldIs("metadata.name", name)].filter(Boolean).join();
   const query = { labelSelector: labels, fieldSelector, includeObject: table === true ? "Brief" : table };
   const path = resource && pathOf(resource, namespace);
   const key = resource && withQuery(path, query);
@@ -143,7 +132,7 @@ export function useLive(resource, { namespace = "", name = "", labels = "", fiel
 function hold(key, list) {
   clearTimeout(list.ending);
   list.users += 1;
-  if (!list.control && !document.hidden) list.start();
+  if (!list.control && visible.value) list.start();
   return () => {
     if (--list.users) return;
     list.ending = setTimeout(() => {
@@ -159,7 +148,6 @@ token.listeners.add(() => {
   lists.clear();
 });
 
-// A tab that nobody sees costs the cluster nothing.
-document.addEventListener("visibilitychange", () => {
-  for (const list of lists.values()) document.hidden ? list.stop() : list.start();
+visible.listeners.add(() => {
+  for (const list of lists.values()) visible.value ? list.start() : list.stop();
 });

@@ -27,8 +27,9 @@ async function signIn() {
   ]);
   const user = review.status.userInfo;
   const own = context.namespace || user.username.match(/^system:serviceaccount:([^:]+):/)?.[1] || "";
-  session.set({ user, context: context.name ?? location.host, namespace: own, routes: context.routes ?? [] });
+  session.set({ user, context: context.name ?? location.host, routes: context.routes ?? [] });
   if (sessionStorage.getItem("namespace") === null) namespace.set(own);
+  token.refused = false;
   return true;
 }
 

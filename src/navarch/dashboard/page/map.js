@@ -62,7 +62,7 @@ function Way({ way, lit, pressed, onPoint, onPress }) {
   const { object, name, health, note, pods, ready } = way;
   const behind = pods ? `${ready}/${pods.length}` : "";
   return html`<li class="way ${lit ? "lit" : ""}" onMouseEnter=${() => onPoint(way.key)} onMouseLeave=${() => onPoint("")}>
-    ${health ? html`<${Mark} health=${health} />` : html`<span></span>`}
+    <${Mark} health=${health} />
     <div>
       <a href=${hrefTo(object)}>${name}</a>${!namespace.value && html` <span class="muted">${object.metadata.namespace}</span>`}
       <small title=${note}>${object.kind === "Service" ? note : `${object.kind} ${note}`}</small>
@@ -73,9 +73,7 @@ function Way({ way, lit, pressed, onPoint, onPress }) {
 
 function Ways({ ways, shown, pinned, setPointed, setPinned }) {
   const some = atMost(ways, MOST.ways);
-  const line = (
-    way,
-  ) => html`<${Way} key=${way.key} way=${way} lit=${way === shown || shown?.services?.includes(way.key)} pressed=${way.key === pinned}
+  const line = (way) => html`<${Way} key=${way.key} way=${way} lit=${way === shown || shown?.services?.includes(way.key)} pressed=${way.key === pinned}
     onPoint=${setPointed} onPress=${() => setPinned(way.key === pinned ? "" : way.key)} />`;
   return html`<section class="ways" aria-labelledby="ways">
     <h2 id="ways">Ways in</h2>
@@ -170,7 +168,7 @@ function useMap() {
   const [ingresses, gateways, routes] = DOORS.map((id) => useList(id, false).items);
   const drawn = useMemo(() => {
     const [pods, nodes, services, ...others] = lists.map(entries);
-    const inner = serviceWays(services, pods, others.flat()).sort((a, b) => (a.key < b.key ? -1 : 1));
+    const inner = serviceWays(services, pods, others.flat());
     const known = lists[2].loaded && !lists[2].error; // else every door would seem to lead nowhere
     const toPods = inner.filter((way) => way.pods || !isClusters(way) || namespace.value === "kube-system");
     const ways = [...(known ? doors({ ingresses, gateways, routes }, inner, namespace.value) : []), ...toPods];

@@ -1,6 +1,6 @@
 // Decides what a list shows: the text of cells, which rows, in which order, and which of them are in sight.
 import { rank } from "./health.js";
-import { age, duration } from "./ui.js";
+import { age, duration, naturally } from "./ui.js";
 
 export const ROW_PX = 34;
 export const WHY_PX = 20;
@@ -9,7 +9,6 @@ const MOST_ROWS = 200;
 const SECONDS = { s: 1, m: 60, h: 3600, d: 86400, y: 365 * 86400 };
 const SPAN = /^(\d+[smhdy])+$/;
 const SINCE = new Set(["last seen", "first seen", "last schedule"]);
-const collator = new Intl.Collator("en", { numeric: true });
 
 const seconds = (span) =>
   [...span.matchAll(/(\d+)([smhdy])/g)].reduce((sum, [, count, unit]) => sum + count * SECONDS[unit], 0);
@@ -68,7 +67,7 @@ export function sorted(rows, column, descending, healthOf) {
     row,
   ]);
   const compare = (a, b) =>
-    a === b ? 0 : typeof a === "number" && typeof b === "number" ? a - b : collator.compare(a, b);
+    a === b ? 0 : typeof a === "number" && typeof b === "number" ? a - b : naturally(a, b);
   keyed.sort((a, b) => compare(a[0], b[0]) * (descending ? -1 : 1) || (a[1] < b[1] ? -1 : 1));
   return keyed.map((each) => each[2]);
 }
@@ -89,11 +88,7 @@ export function tops(rows, hasSecondLine) {
 
 /** Returns the numbers of the rows to put into the page, `[first, end)`, and of those in sight, `[from, to)`. */
 export function inSight(tops, scrolled, height) {
-  const above = (place) =>
-    Math.max(
-      0,
-      tops.findLastIndex((top) => top <= place),
-    );
+  const above = (place) => Math.max(0, tops.findLastIndex((top) => top <= place));
   const count = tops.length - 1;
   const [from, to] = [above(scrolled), Math.min(count, above(scrolled + height) + 1)];
   const first = Math.max(0, from - SPARE_ROWS);

@@ -7,16 +7,8 @@ import { go, listHref, namespace, objectHref } from "./router.js";
 import { Mark, html, useLayoutEffect, useRef, useState } from "./ui.js";
 
 const SEARCHED = [
-  ...[
-    "deployments.apps",
-    "statefulsets.apps",
-    "daemonsets.apps",
-    "cronjobs.batch",
-    "jobs.batch",
-    "services",
-    "ingresses.networking.k8s.io",
-  ],
-  ...["nodes", "namespaces", "pods", "configmaps", "secrets", "persistentvolumeclaims"],
+  "deployments.apps", "statefulsets.apps", "daemonsets.apps", "cronjobs.batch", "jobs.batch", "services", "ingresses.networking.k8s.io",
+  "nodes", "namespaces", "pods", "configmaps", "secrets", "persistentvolumeclaims",
 ];
 const MOST_KINDS = 6;
 const MOST_FOUND = 30;
@@ -87,19 +79,18 @@ export function Search({ onClose }) {
     setCursor(0);
   };
   const where = namespace.value ? `the namespace ${namespace.value}` : "all namespaces";
+  const loading = lists.some(([resource, list]) => resource && !list.loaded);
+  const nothing = loading ? "Searching…" : `Nothing found in ${where}.`;
   return html`<dialog class="search" aria-label="Search" ref=${dialog} onClose=${onClose} onClick=${(event) => event.target === dialog.current && dialog.current.close()}>
     <input role="combobox" aria-label="A kind or a name" placeholder="A kind or a name" autocomplete="off" spellcheck=${false} value=${text} onInput=${onInput} onKeyDown=${onKey}
       aria-controls="found" aria-expanded=${found.length > 0} aria-activedescendant=${found.length ? `found-${chosen}` : null} />
     <ul id="found" role="listbox" aria-label="Found" hidden=${!found.length}>
       ${found.map(
-        (
-          each,
-          index,
-        ) => html`<li id="found-${index}" role="option" aria-selected=${index === chosen} onClick=${() => open(each)}>
-          <span>${each.health && html`<${Mark} health=${each.health} />`}</span><b>${each.name}</b><span class="muted">${each.note}</span>
+        (each, index) => html`<li id="found-${index}" role="option" aria-selected=${index === chosen} onClick=${() => open(each)}>
+          <${Mark} health=${each.health} /><b>${each.name}</b><span class="muted">${each.note}</span>
         </li>`,
       )}
     </ul>
-    <p class="muted" role="status">${words.length && !found.length ? `Nothing found in ${where}.` : `Searches ${where}. Arrows choose, Enter opens.`}</p>
+    <p class="muted" role="status">${words.length && !found.length ? nothing : `Searches ${where}. Arrows choose, Enter opens.`}</p>
   </dialog>`;
 }

@@ -34,41 +34,61 @@ export function useShared(shared) {
   return seen;
 }
 
+/** Whether somebody can see this tab. One that nobody sees asks the cluster nothing. */
+export const visible = new Shared(!document.hidden);
+document.addEventListener("visibilitychange", () => visible.set(!document.hidden));
+
+const outcomeOf = (result) => Promise.resolve(result).then((value) => ({ value }), (error) => ({ error }));
+
 /** Runs `work(signal)` whenever `inputs` change. Returns `{value}` or `{error}`, and `{}` until then. */
 export function useAsync(work, inputs) {
   const [state, setState] = useState({ inputs: [] });
-  useEffect(() => {
+  useLayoutEffect(() => {
     const control = new AbortController();
-    const settle = (outcome) => control.signal.aborted || setState({ ...outcome, inputs });
-    Promise.resolve(work(control.signal)).then(
-      (value) => settle({ value }),
-      (error) => settle({ error }),
-    );
+    outcomeOf(work(control.signal)).then((outcome) => control.signal.aborted || setState({ ...outcome, inputs }));
     return () => control.abort();
   }, inputs);
   return inputs.every((input, index) => input === state.inputs[index]) ? state : {};
 }
 
-/** Returns the time in milliseconds, and redraws every so many seconds while the page is seen. */
-export function useNow(seconds = 5) {
-  const [, redraw] = useReducer((count) => count + 1, 0);
+/** Runs `work(signal)` now, and again after `pause(value)` seconds while the tab is seen. Returns the newest `{value}` or `{error}`. */
+export function usePolled(work, inputs, pause) {
+  const [state, setState] = useState({});
+  const isSeen = useShared(visible);
   useEffect(() => {
-    const timer = setInterval(() => document.hidden || redraw(), seconds * 1000);
+    if (!isSeen) return;
+    const control = new AbortController();
+    let timer;
+    const run = async () => {
+      const outcome = await outcomeOf(work(control.signal));
+      if (control.signal.aborted) return;
+      setState(outcome);
+      timer = setTimeout(run, 1000 * pause(outcome.value));
+    };
+    run();
+    return () => {
+      control.abort();
+      clearTimeout(timer);
+    };
+  }, [...inputs, isSeen]);
+  return state;
+}
+
+/** Returns the time in milliseconds, and redraws every five seconds while the tab is seen. */
+export function useNow() {
+  const [, redraw] = useReducer((count) => count + 1, 0);
+  const isSeen = useShared(visible);
+  useEffect(() => {
+    const timer = isSeen && setInterval(redraw, 5000);
     return () => clearInterval(timer);
-  }, [seconds]);
+  }, [isSeen]);
   return Date.now();
 }
 
 /** Adds a style sheet, as in `await addStyle(new URL("object.css", import.meta.url))`. */
 export function addStyle(url) {
   return new Promise((done) => {
-    const link = Object.assign(document.createElement("link"), {
-      rel: "stylesheet",
-      href: url,
-      onload: done,
-      onerror: done,
-    });
-    document.head.append(link);
+    document.head.append(Object.assign(document.createElement("link"), { rel: "stylesheet", href: url, onload: done, onerror: done }));
   });
 }
 
@@ -87,11 +107,17 @@ export function duration(span) {
 export const age = (timestamp, now = Date.now()) => (timestamp ? duration((now - Date.parse(timestamp)) / 1000) : "");
 export const counted = (count, word) => `${count.toLocaleString("en")} ${word}${count === 1 ? "" : "s"}`;
 
+let collator; // made when it is first needed, since that takes some milliseconds
+
+/** Orders texts as people do: web-2 before web-10. */
+export const naturally = (one, other) => (collator ??= new Intl.Collator("en", { numeric: true })).compare(one, other);
+export const byName = (one, other) => naturally(one.metadata.name, other.metadata.name);
+
 const HEALTH_WORDS = { well: "well", waiting: "waiting", failing: "not well", done: "finished" };
 
-/** Shows health by colour and by shape: "well", "waiting", "failing" or "done". */
+/** Shows health by colour and by shape: "well", "waiting", "failing" or "done". Without one it only keeps the place. */
 export const Mark = ({ health }) =>
-  html`<span class="mark ${health}" role="img" aria-label=${HEALTH_WORDS[health]}></span>`;
+  health ? html`<span class="mark ${health}" role="img" aria-label=${HEALTH_WORDS[health]}></span>` : html`<span class="mark"></span>`;
 
 /** Shows an error, such as the API server's refusal. */
 export const Failure = ({ error }) => html`<p class="notice failing" role="alert">${error.message}</p>`;
@@ -100,11 +126,7 @@ export const Failure = ({ error }) => html`<p class="notice failing" role="alert
 export function Command({ text: given }) {
   const text = given.replace(/\p{C}/gu, "?");
   const [copied, setCopied] = useState("");
-  const copy = () =>
-    navigator.clipboard.writeText(text).then(
-      () => setCopied(text),
-      () => setCopied(""),
-    );
+  const copy = () => navigator.clipboard.writeText(text).then(() => setCopied(text), () => setCopied(""));
   return html`<span class="command">
     <code>${text}</code>
     <button class="quiet" onClick=${copy} aria-label="Copy ${text}">${copied === text ? "Copied" : "Copy"}</button>

@@ -1,6 +1,6 @@
 // Asks the engine of `navarch why` about an object, and shows its answer.
 import { request, withQuery } from "./api.js";
-import { Command, Mark, html, useEffect, useRef, useState } from "./ui.js";
+import { Command, Mark, html, useEffect, useRef, useShared, useState, visible } from "./ui.js";
 
 const AT_ONCE = 2; // questions under way
 const SOONEST_MS = 3000; // an object that keeps changing is not asked about more often
@@ -20,31 +20,32 @@ function next() {
   }
 }
 
-/** Returns `{title, well, cause, remedy, findings}` or `{error}`, and null until there is an answer or without an object. */
+/** Returns `{result, cause, remedy, findings}` or `{error}`, and null until there is an answer or without an object. */
 export function useWhy(object) {
   const { namespace, name, resourceVersion } = object?.metadata ?? {};
   const path =
     object && withQuery("/navarch/explain", { apiVersion: object.apiVersion, kind: object.kind, namespace, name });
   const [known, setKnown] = useState({});
   const asked = useRef(0);
+  const isSeen = useShared(visible);
   useEffect(() => {
-    if (!path) return;
+    if (!path || !isSeen) return;
     let timer;
     const ask = async () => {
       asked.current = Date.now();
-      const answer = await request(path).catch((error) => ({ error }));
-      if (asked.current) setKnown({ path, answer });
+      setKnown({ path, answer: await request(path).catch((error) => ({ error })) });
     };
     const enqueue = () => {
       timer = setTimeout(enqueue, AGAIN_MS);
-      if (!document.hidden) next(waiting.add(ask));
+      waiting.add(ask);
+      next();
     };
     timer = setTimeout(enqueue, Math.max(100, asked.current + SOONEST_MS - Date.now())); // rows that scroll past are not asked about
     return () => {
       clearTimeout(timer);
       waiting.delete(ask);
     };
-  }, [path, resourceVersion]);
+  }, [path, resourceVersion, isSeen]);
   return path && known.path === path ? known.answer : null;
 }
 

@@ -2,7 +2,7 @@
 import { request, resourceNamed, session } from "../api.js";
 import { useLive } from "../live.js";
 import { hrefTo, namespace } from "../router.js";
-import { Command, Failure, addStyle, html, useEffect, useRef, useState } from "../ui.js";
+import { Command, Failure, addStyle, byName, html, useEffect, useRef, useState } from "../ui.js";
 
 await addStyle(new URL("learn.css", import.meta.url));
 
@@ -18,7 +18,7 @@ function useCourse() {
   const change = (changes) => setState((before) => ({ ...before, ...changes }));
   useEffect(() => {
     const look = async (before = acts.current) => {
-      const changes = await request(PATH).then((course) => ({ course }), (error) => ({ error }));
+      const changes = await request(PATH).then((course) => ({ course, lost: null }), (lost) => ({ lost }));
       if (before === acts.current) change(changes);
     };
     const timer = setInterval(() => document.hidden || acts.current % 2 || look(), LOOK_MS);
@@ -40,7 +40,7 @@ function useCourse() {
     acts.current += 1;
     change({ busy: false });
   };
-  return { ...state, wrong: state.checked === keyOf(state.course) ? state.wrong : null, act };
+  return { ...state, error: state.error ?? state.lost, wrong: state.checked === keyOf(state.course) ? state.wrong : null, act };
 }
 
 const Words = ({ text }) => text.split("`").map((part, index) => (index % 2 ? html`<code>${part}</code>` : part));
@@ -65,7 +65,7 @@ function Pods({ space }) {
   const { items, columns } = useLive(resourceNamed("pods"), { namespace: space, table: true });
   useEffect(() => namespace.set(space), [space]);
   const shown = ["Ready", "Status", "Node"].map((name) => columns.findIndex((column) => column.name === name)).filter((index) => index >= 0);
-  const sorted = items.toSorted((one, other) => one.metadata.name.localeCompare(other.metadata.name));
+  const sorted = items.toSorted(byName);
   return html`<section class="card pods" aria-label="The lesson's pods">
     <h2>Pods now</h2>
     ${sorted.length

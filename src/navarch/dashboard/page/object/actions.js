@@ -1,5 +1,5 @@
 // Scale, restart and delete: each is offered to those who may, and asks first.
-import { can, pathOf, request, withQuery } from "../api.js";
+import { can, controllerOf, pathOf, request, withQuery } from "../api.js";
 import { Failure, html, useAsync, useState } from "../ui.js";
 import { Confirm } from "./parts.js";
 import { isBuiltIn } from "./pods.js";
@@ -17,7 +17,6 @@ const GRAVE = {
 
 const pathTo = (resource, { metadata }, subresource) => pathOf(resource, metadata.namespace, metadata.name, subresource);
 export const merge = (path, body, fieldManager = "navarch-dashboard") => request(withQuery(path, { fieldManager }), { method: "PATCH", type: "application/merge-patch+json", body });
-const controllerOf = (object) => object.metadata.ownerReferences?.find((owner) => owner.controller);
 
 function Scale({ resource, object, onClose }) {
   const path = pathTo(resource, object, "scale");

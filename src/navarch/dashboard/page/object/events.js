@@ -1,8 +1,9 @@
 // The events of an object and of its pods, newest first.
-import { resourceNamed } from "../api.js";
+import { fieldIs, resourceNamed } from "../api.js";
 import { useLive } from "../live.js";
 import { Failure, Mark, html } from "../ui.js";
 import { Ago, Link } from "./parts.js";
+import { isOwnedBy } from "./pods.js";
 
 const MOST = 200;
 const timeOf = (event) => event.series?.lastObservedTime ?? event.lastTimestamp ?? event.eventTime ?? event.metadata.creationTimestamp;
@@ -24,12 +25,12 @@ function Event({ event, isOwn }) {
 
 export function Events({ resource, namespace, name, object, own }) {
   const wide = own.applies && resource.id !== "pods";
-  const fields = wide ? "" : `involvedObject.kind=${resource.kind},involvedObject.name=${name.replace(/[\\,=]/g, "\\$&")}`;
+  const fields = wide ? "" : `involvedObject.kind=${resource.kind},${fieldIs("involvedObject.name", name)}`;
   const { items, loaded, error } = useLive(resourceNamed("events"), { namespace, fields });
   // A workload that cannot make pods says why in the events of its ReplicaSet or Job.
   const between = { "deployments.apps": "replicasets.apps", "cronjobs.batch": "jobs.batch" }[resource.id];
   const { items: middle } = useLive(object && resourceNamed(between), { namespace, labels: between === "jobs.batch" ? "" : own.labels, table: "Metadata" });
-  const owned = middle.filter((each) => each.metadata.ownerReferences?.some(({ uid }) => uid === object.metadata.uid));
+  const owned = middle.filter((each) => isOwnedBy(each, object));
   const family = new Set([...own.pods, ...owned].map((each) => each.metadata.uid));
   const isOwn = ({ involvedObject: about }) => about.kind === resource.kind && about.name === name;
   const events = items.filter((event) => isOwn(event) || family.has(event.involvedObject.uid)).sort(newestFirst);

@@ -1,9 +1,9 @@
 // An object's earlier revisions, from Navarch's history, and undo as `navarch undo --revision` does it.
 import { ApiError, can, pathOf, request, withQuery } from "../api.js";
-import { Command, Failure, counted, html, useAsync, useEffect, useState } from "../ui.js";
+import { Command, Failure, counted, html, useAsync, useEffect, usePolled, useState } from "../ui.js";
 import { merge } from "./actions.js";
 import { Differences, differences } from "./differences.js";
-import { Ago, Confirm, Switch, usePolled } from "./parts.js";
+import { Ago, Confirm, Switch } from "./parts.js";
 
 const PAGE = 20;
 const MOST = 200;

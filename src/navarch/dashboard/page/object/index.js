@@ -2,13 +2,12 @@
 import { pathOf, request } from "../api.js";
 import { useLive } from "../live.js";
 import { listHref, objectHref, route } from "../router.js";
-import { Failure, addStyle, html, useErrorBoundary, useRef, useShared } from "../ui.js";
+import { Failure, addStyle, html, useErrorBoundary, usePolled, useRef, useShared } from "../ui.js";
 import { Why } from "../why.js";
 import { Actions } from "./actions.js";
 import { Events } from "./events.js";
 import { History } from "./history.js";
 import { Logs } from "./logs.js";
-import { usePolled } from "./parts.js";
 import { usePods } from "./pods.js";
 import { Ports } from "./ports.js";
 import { Shell } from "./shell.js";

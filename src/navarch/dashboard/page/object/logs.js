@@ -1,6 +1,6 @@
 // The logs of all of an object's pods together, live.
 import { pathOf, resourceNamed } from "../api.js";
-import { Failure, counted, html, useEffect, useLayoutEffect, useMemo, useRef, useShared, useState } from "../ui.js";
+import { Failure, counted, html, useEffect, useLayoutEffect, useMemo, useRef, useShared, useState, visible } from "../ui.js";
 import { LogBook, MOST_LINES } from "./log_book.js";
 import { Choice, Switch } from "./parts.js";
 import { containersOf } from "./pods.js";
@@ -25,13 +25,9 @@ function sourcesOf(pods, wanted, previous) {
 
 function useLogs(sources, choice, paused) {
   const book = useMemo(() => new LogBook(), [choice]);
+  const rests = !useShared(visible) || paused;
+  useEffect(() => book.pause(rests), [book, rests]);
   useEffect(() => book.follow(sources), [book, JSON.stringify(sources)]);
-  useEffect(() => {
-    const adjust = () => book.pause(paused || document.hidden);
-    adjust();
-    document.addEventListener("visibilitychange", adjust);
-    return () => document.removeEventListener("visibilitychange", adjust);
-  }, [book, paused]);
   useEffect(() => () => book.follow([]), [book]);
   return useShared(book);
 }
@@ -47,7 +43,7 @@ function Lines({ lines, labelOf, style }) {
     const label = labelOf(line);
     if (!colours.has(label)) colours.set(label, colours.size % COLOURS);
     const time = Date.parse(line.time) ? CLOCK.format(new Date(line.time)) : "";
-    const source = label && html`<b class="series-${colours.get(label)}" title="${line.pod}/${line.container}">${label}</b>`;
+    const source = label && html`<b style="color: var(--series-${colours.get(label)})" title="${line.pod}/${line.container}">${label}</b>`;
     return html`<div key=${line.id}><time>${time}</time>${source}<span>${line.text}</span></div>`;
   };
   const scrolled = ({ target }) => (atEnd.current = target.scrollHeight - target.scrollTop - target.clientHeight < 40);

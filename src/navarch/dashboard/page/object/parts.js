@@ -1,27 +1,6 @@
 // Small things that several tabs of an object's page use.
 import { hrefTo } from "../router.js";
-import { Failure, age, html, useEffect, useLayoutEffect, useNow, useRef, useState } from "../ui.js";
-
-/** Runs `work(signal)` now, and again after `pause(value)` seconds while the page is seen. Returns `{value}` or `{error}`, and `{}` until then. */
-export function usePolled(work, inputs, pause) {
-  const [state, setState] = useState({});
-  useEffect(() => {
-    const control = new AbortController();
-    let timer;
-    const run = async () => {
-      const outcome = document.hidden ? null : await Promise.resolve(work(control.signal)).then((value) => ({ value }), (error) => ({ error }));
-      if (control.signal.aborted) return;
-      if (outcome) setState(outcome);
-      timer = setTimeout(run, 1000 * pause(outcome?.value));
-    };
-    run();
-    return () => {
-      control.abort();
-      clearTimeout(timer);
-    };
-  }, inputs);
-  return state;
-}
+import { Failure, age, html, useLayoutEffect, useNow, useRef, useState } from "../ui.js";
 
 /** Returns `[run, {busy, error}]`; `run(work)` is for a click that asks the server. */
 export function useAction() {
@@ -84,5 +63,3 @@ export const isSecret = (object) => object?.apiVersion === "v1" && object.kind =
 
 /** Whether an annotation repeats its whole object, and so a Secret's values too. */
 export const repeatsObject = (annotation) => /\/last-(applied|handled)-configuration$/.test(annotation);
-
-export const byName = (one, other) => one.metadata.name.localeCompare(other.metadata.name, "en", { numeric: true });

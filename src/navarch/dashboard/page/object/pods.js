@@ -1,7 +1,7 @@
 // Finds the pods that belong to an object: those whose logs, usage, shell and ports its page has.
 import { resourceNamed } from "../api.js";
 import { useLive } from "../live.js";
-import { byName } from "./parts.js";
+import { byName } from "../ui.js";
 
 const WITH_SELECTOR = ["deployments.apps", "replicasets.apps", "statefulsets.apps", "daemonsets.apps", "jobs.batch"];
 const WITH_LABELS = ["services", "replicationcontrollers"];
@@ -12,7 +12,7 @@ function textOf({ matchLabels = {}, matchExpressions = [] }) {
 }
 
 /** Returns the selector of an object's pods as text; "" where it has none. A custom kind that scales has it in its status. */
-export function selectorOf(resource, { spec, status }) {
+function selectorOf(resource, { spec, status }) {
   if (WITH_SELECTOR.includes(resource.id)) return textOf(spec.selector ?? {});
   if (WITH_LABELS.includes(resource.id)) return textOf({ matchLabels: spec.selector });
   return resource.subresources.includes("scale") && typeof status?.selector === "string" ? status.selector : "";

@@ -1,8 +1,8 @@
 // Port-forward: the gateway of `navarch dashboard` opens a port on its machine that leads to a pod.
 import { request, resourceNamed, session, withQuery } from "../api.js";
 import { objectHref } from "../router.js";
-import { Command, Failure, Mark, html, useState } from "../ui.js";
-import { Card, Choice, useAction, usePolled } from "./parts.js";
+import { Command, Failure, Mark, html, usePolled, useState } from "../ui.js";
+import { Card, Choice, useAction } from "./parts.js";
 import { containersOf, podNamed, runningPods } from "./pods.js";
 
 const FORWARDS = "/navarch/local/forwards";

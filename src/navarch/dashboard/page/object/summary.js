@@ -47,7 +47,7 @@ function healthOf({ type, status, reason }, object) {
 function Condition({ type, status, reason, message, lastTransitionTime }, object) {
   const health = healthOf({ type, status, reason }, object);
   return html`<li>
-    ${health ? html`<${Mark} health=${health} />` : html`<span class="mark"></span>`}
+    <${Mark} health=${health} />
     <div><b>${String(type)}</b> <span class="muted">${[status, reason].filter(Boolean).join(" · ")}</span>${message && html`<p>${typeof message === "string" ? message : JSON.stringify(message)}</p>`}</div>
     <span class="muted"><${Ago} time=${lastTransitionTime} /></span>
   </li>`;
@@ -76,7 +76,7 @@ function Container({ name, init, image, command = [], args = [], ports = [], res
     ["Last run", last && html`${endOf(last)}, <${Ago} time=${last.finishedAt} />`],
   ];
   return html`<li>
-    ${health ? html`<${Mark} health=${health} />` : html`<span class="mark"></span>`}
+    <${Mark} health=${health} />
     <div><b>${name}</b> <span class="muted">${[init && "init", state].filter(Boolean).join(" · ")}</span><${Facts} facts=${facts} /></div>
   </li>`;
 }

@@ -1,10 +1,11 @@
 // The owner tree, live: the owners above an object, and below it what it owns, selects, leads to or runs.
-import { resourceFor, resourceNamed, resources } from "../api.js";
+import { fieldIs, resourceFor, resourceNamed, resources } from "../api.js";
 import { cellReader, isUnwell, judge, rank } from "../health.js";
+import { backendsOf } from "../layout.js";
 import { useLive } from "../live.js";
-import { Mark, html, useState } from "../ui.js";
+import { Mark, byName, counted, html, useState } from "../ui.js";
 import { Why } from "../why.js";
-import { Link, byName } from "./parts.js";
+import { Link } from "./parts.js";
 import { isOwnedBy } from "./pods.js";
 
 const SHOWN = 12; // of one kind below one object, until more are asked for
@@ -31,27 +32,22 @@ function kindsBelow(resource) {
   return kinds.filter(Boolean).slice(0, MOST_KINDS);
 }
 
-/** Returns the names of the Services that an Ingress or a route sends requests to. */
-function backendsOf({ kind, spec, metadata }) {
-  const rules = spec?.rules ?? [];
-  const ofIngress = () => [spec.defaultBackend, ...rules.flatMap((rule) => rule.http?.paths ?? []).map((path) => path.backend)].map((backend) => backend?.service?.name);
-  const ofRoute = () => rules.flatMap((rule) => rule.backendRefs ?? []).filter((to) => to.kind === "Service" && (to.namespace ?? metadata.namespace) === metadata.namespace).map((to) => to.name);
-  return (kind === "Ingress" ? ofIngress() : /^(HTTP|GRPC)Route$/.test(kind) ? ofRoute() : []).filter(Boolean);
-}
+/** Returns the names of the Services in its own namespace that an Ingress or a route leads to. */
+const servicesOf = (object) => backendsOf(object).filter((to) => to.namespace === object.metadata.namespace).map((to) => to.name);
 
 /** Says in a few words how a row is. */
 function stateOf(row, columns) {
   const cell = (name) => cellReader(columns)(row, name);
   const ready = cell("desired") === undefined ? cell("ready") : `${cell("ready")}/${cell("desired")}`;
   const restarts = parseInt(cell("restarts"));
-  const parts = [cell("status"), /^\d+\/\d+$/.test(ready) && cell("status") !== "Completed" && `${ready} ready`, restarts > 0 && `${restarts} restart${restarts > 1 ? "s" : ""}`];
+  const parts = [cell("status"), /^\d+\/\d+$/.test(ready) && cell("status") !== "Completed" && `${ready} ready`, restarts > 0 && counted(restarts, "restart")];
   return parts.filter(Boolean).join(" · ");
 }
 
 function Member({ resource, row, columns = [], here = false, note = "" }) {
   const health = row.cells && judge(resource, columns)(row);
   return html`<div class="member ${here ? "here" : ""}">
-    ${health ? html`<${Mark} health=${health} />` : html`<span class="mark"></span>`}
+    <${Mark} health=${health} />
     <div>
       <span><small>${row.kind}</small> ${here ? html`<b>${row.metadata.name}</b>` : html`<${Link} to=${row} />`}</span>
       <small>${note || (row.cells && stateOf(row, columns))}</small>
@@ -83,9 +79,9 @@ function Owned({ resource, owner, labels, depth }) {
 
 function Below({ resource, object, own }) {
   const { namespace, name } = object.metadata;
-  const backends = backendsOf(object);
+  const backends = servicesOf(object);
   const pods = (scope) => html`<${Branches} resource=${resourceNamed("pods")} scope=${scope} />`;
-  if (resource.id === "nodes") return pods({ fields: `spec.nodeName=${name}` });
+  if (resource.id === "nodes") return pods({ fields: fieldIs("spec.nodeName", name) });
   if (resource.id === "services") return own.labels && pods({ namespace, labels: own.labels });
   if (backends.length) return html`<${Branches} resource=${resourceNamed("services")} scope=${{ namespace }} belongs=${(row) => backends.includes(row.metadata.name)} />`;
   return html`<${Owned} resource=${resource} owner=${object} labels=${own.labels} depth=${0} />`;
@@ -115,4 +111,4 @@ export function Tree({ resource, object, own, table }) {
 
 /** Whether an object can have anything above or below it. */
 export const hasFamily = (resource, object) =>
-  Boolean(object.metadata.ownerReferences?.length || kindsBelow(resource).length || backendsOf(object).length || ["nodes", "services"].includes(resource.id));
+  Boolean(object.metadata.ownerReferences?.length || kindsBelow(resource).length || servicesOf(object).length || ["nodes", "services"].includes(resource.id));

@@ -1,7 +1,7 @@
 // CPU and memory over the last hour, as the nodes have kept them. The charts are loaded when there is something to draw.
 import { request, withQuery } from "../api.js";
-import { Command, Failure, counted, html, useAsync, useState } from "../ui.js";
-import { Card, usePolled } from "./parts.js";
+import { Command, Failure, counted, html, useAsync, usePolled, useState } from "../ui.js";
+import { Card } from "./parts.js";
 import { isBuiltIn } from "./pods.js";
 
 const MOST_LINES = 8;
@@ -63,7 +63,7 @@ function Figures({ series, at }) {
     <thead><tr><th scope="col">Name</th>${MEASURES.map(({ title }) => html`<th scope="col">${title} ${when}</th><th scope="col">${title} peak</th>`)}</tr></thead>
     <tbody>
       ${series.map((each, index) => html`<tr>
-        <th scope="row"><i class="series-${index}"></i>${each.name}${!each.running && html` <span class="muted">ended</span>`}</th>
+        <th scope="row"><i style="color: var(--series-${index})"></i>${each.name}${!each.running && html` <span class="muted">ended</span>`}</th>
         ${MEASURES.map((measure) => cells(each, measure))}
       </tr>`)}
     </tbody>
@@ -90,8 +90,8 @@ function Charts({ answer, object }) {
 export function Usage({ resource, namespace, name, object, own }) {
   const query = { nodes: { node: name }, namespaces: { namespace: name }, pods: { namespace, pod: name } }[resource.id] ?? (own.labels && { namespace, labelSelector: own.labels });
   const path = query && withQuery("/navarch/usage", query);
-  const lacksRate = (answer) => answer?.series.some((each) => each.running && each.points.length < 2);
-  const { value: answer, error } = usePolled((signal) => path && request(path, { signal }), [path], (last) => (lacksRate(last || null) ? 2 : 15));
+  const lacksRate = (answer) => answer?.series?.some((each) => each.running && each.points.length < 2);
+  const { value: answer, error } = usePolled((signal) => path && request(path, { signal }), [path], (last) => (lacksRate(last) ? 2 : 15));
   if (error?.code === 403) return html`<p class="notice waiting">You have no right to these figures: ${error.message}</p>`;
   if (error) return html`<${Failure} error=${error} />`;
   if (path && !answer) return null;

@@ -7,6 +7,7 @@ import { problemsOf, withVersion, withoutManagedFields, withoutValues } from "./
 
 const YAML = "application/yaml";
 const ATTEMPTS = 5;
+const UNANSWERED = [502, 504];
 const MOST_COLOURED = 3000; // lines
 
 const textOf = async (path, signal) => withoutManagedFields(await request(path, { accept: YAML, signal }));
@@ -79,7 +80,10 @@ function Editor({ resource, path, first, onDone }) {
     run(async () => {
       const { value: text } = area.current;
       setOutcome(null);
-      const answer = await submit(resource, path, { base, text }, dryRun).catch((refusal) => ({ problems: problemsOf(refusal, text) }));
+      const answer = await submit(resource, path, { base, text }, dryRun).catch((error) => {
+        if (error.code && !UNANSWERED.includes(error.code)) return { problems: problemsOf(error, text) };
+        throw dryRun ? error : new Error(`It is not known whether this was saved: ${error.message}`);
+      });
       return answer.fields && !dryRun ? onDone(answer) : setOutcome(answer);
     });
   const restart = () => run(() => draftOf(path).then(setDraft).then(() => setOutcome(null)));

@@ -22,7 +22,7 @@ export function withoutValues(text, { data = {}, metadata: { annotations = {} } 
 export const withVersion = (text, version) => inMetadata(text, (metadata) => metadata.replace(/^ {2}resourceVersion: .*$/m, `  resourceVersion: "${version}"`));
 
 /** Returns the number of the line that has a field such as `spec.containers[0].image`, or else the nearest field above it; 0 for none. */
-export function lineOf(text, field) {
+function lineOf(text, field) {
   const wanted = `.${field.replace(/\[([^\]]*[^\]\d][^\]]*)\]/g, ".$1")}.`;
   const open = []; // the mappings and lists that a line is in
   let best = { number: 0, length: 0 };
