@@ -128,6 +128,7 @@ def test_a_token_with_rights_in_one_namespace_gets_a_map_from_the_api_server_its
         page.get_by_role("button", name="system:serviceaccount:team:default").click()
         page.get_by_role("button", name="Sign out").click()
         expect(page.get_by_label("bearer token")).to_be_visible()
+        expect(page.get_by_role("alert")).to_have_count(0)
         assert not page.evaluate("sessionStorage.token")
 
 

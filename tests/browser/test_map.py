@@ -44,6 +44,14 @@ def test_the_map_has_pods_in_their_nodes_and_marks_those_behind_a_way_in(cluster
     expect(page.get_by_role("rowheader")).to_have_count(count)
 
 
+def test_the_pods_are_asked_for_once_and_before_all_other_lists(cluster: Cluster, visit: Visit) -> None:
+    page = visit(cluster)
+    expect(page.locator(".pod").first).to_be_visible()
+    asked: list[str] = page.evaluate("performance.getEntriesByType('resource').map(entry => entry.name)")
+    kinds = re.findall(r"/(\w+)\?includeObject", " ".join(asked))
+    assert (kinds[0], kinds.count("pods")) == ("pods", 1)
+
+
 def test_the_clusters_own_parts_stand_apart_from_applications(cluster: Cluster, visit: Visit) -> None:
     spec = {"nodeName": "hollow-0", "containers": [{"name": "part", "image": "part"}]}
     cluster.client.apply({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "part"}, "spec": spec}, "kube-system")

@@ -168,6 +168,11 @@ def test_mine_is_saved_over_theirs_only_when_asked(cluster: Cluster, visit: Visi
     expect(page.get_by_text("Saved.")).to_be_visible()
     assert cluster.client.get("configmaps", "motto")["data"] == {"text": "mine"}
 
+    button(page, "Edit").click()
+    page.route("**/motto?fieldValidation=*", lambda route: route.abort())
+    button(page, "Save").click()
+    expect(page.get_by_role("alert")).to_contain_text("It is not known whether this was saved")
+
 
 def test_a_namespace_is_deleted_only_after_its_name_is_typed(cluster: Cluster, visit: Visit) -> None:
     cluster.client.create(made("Namespace", "precious"))

@@ -1,8 +1,9 @@
 // Asks the API server, always with the viewer's bearer token.
-import { Shared } from "./ui.js";
+import { Shared } from "./shared.js";
 
 export const TABLE = "application/json;as=Table;v=v1;g=meta.k8s.io";
 const DISCOVERY = "application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList";
+const AHEAD_MS = 5000;
 
 /** The bearer token. It is kept for this tab only, and forgotten when the server refuses it. */
 export const token = new Shared(sessionStorage.getItem("token") ?? "");
@@ -44,6 +45,22 @@ export async function send(
 export async function request(path, options) {
   const response = await send(path, options);
   return response.headers.get("Content-Type")?.includes("json") ? response.json() : response.text();
+}
+
+const ahead = new Map();
+token.listeners.add(() => ahead.clear());
+
+/** Makes a request before anybody needs its answer. `takeAhead` has that for a few seconds, and only once. */
+export function askAhead(path, options) {
+  ahead.set(path, request(path, options));
+  ahead.get(path).catch(() => {}); // whoever takes it is told
+  setTimeout(() => ahead.delete(path), AHEAD_MS);
+}
+
+export function takeAhead(path) {
+  const answer = ahead.get(path);
+  ahead.delete(path);
+  return answer;
 }
 
 /** Opens a WebSocket that speaks one of `protocols`; there must be at least one. */

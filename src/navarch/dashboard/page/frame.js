@@ -4,7 +4,8 @@ import { sections, titleOf } from "./kinds.js";
 import { connected, useLive } from "./live.js";
 import { listHref, namespace, route } from "./router.js";
 import { Search } from "./search.js";
-import { Shared, html, useEffect, useLayoutEffect, useRef, useShared, useState } from "./ui.js";
+import { Shared } from "./shared.js";
+import { html, useEffect, useLayoutEffect, useRef, useShared, useState } from "./ui.js";
 
 const ICONS = {
   menu: "M2.5 4h11M2.5 8h11M2.5 12h11",
@@ -104,10 +105,12 @@ function useArrival(main, arrived) {
   useLayoutEffect(() => {
     const resource = resourceNamed(id);
     document.title = `${resource ? (name ?? titleOf(resource)) : (view ?? "map").replace(/^./, (letter) => letter.toUpperCase())} · Navarch`;
-    if (!first.current) main.current.focus({ preventScroll: true });
+    if (!first.current) {
+      main.current.focus({ preventScroll: true });
+      main.current.scrollTop = 0;
+      arrived();
+    }
     first.current = false;
-    main.current.scrollTop = 0;
-    arrived();
   }, [place]);
 }
 

@@ -5,7 +5,7 @@ import { titleOf } from "./kinds.js";
 import { useLive } from "./live.js";
 import { namespace, objectHref, route, setQuery } from "./router.js";
 import { filtered, inSight, isEvents, shownColumns, sorted, textOf, tops, widths } from "./rows.js";
-import { Command, Failure, Mark, html, useLayoutEffect, useMemo, useNow, useRef, useShared, useState } from "./ui.js";
+import { Command, Failure, Mark, grouped, html, useLayoutEffect, useMemo, useNow, useRef, useShared, useState } from "./ui.js";
 import { Why } from "./why.js";
 
 const TINTED = new Set(["Ready", "Status"]);
@@ -126,8 +126,7 @@ export function ListPage({ resource }) {
     );
   }, [items, columns, filter, unwell, sort]);
   const scope = namespaces ? " -A" : resource.namespaced ? ` -n ${quoted(chosen)}` : "";
-  const count =
-    (rows.length === items.length ? "" : `${rows.length.toLocaleString("en")} of `) + items.length.toLocaleString("en");
+  const count = (rows.length === items.length ? "" : `${grouped(rows.length)} of `) + grouped(items.length);
   const none = items.length
     ? "None fits the filter."
     : `There are none${resource.namespaced && chosen ? ` in the namespace ${chosen}` : ""}.`;

@@ -1,6 +1,7 @@
 // Lists that follow the cluster: a list, then a watch over a WebSocket. Components that ask for the same share one.
-import { TABLE, fieldIs, pathOf, request, socket, token, withQuery } from "./api.js";
-import { Shared, useLayoutEffect, useShared, visible } from "./ui.js";
+import { TABLE, fieldIs, pathOf, request, socket, takeAhead, token, withQuery } from "./api.js";
+import { Shared, visible } from "./shared.js";
+import { useLayoutEffect, useShared } from "./ui.js";
 
 const REDRAW_MS = 250; // changes are gathered for so long
 const LINGER_MS = 5000; // a list that nobody shows is kept for so long, since the next view often wants it
@@ -9,6 +10,7 @@ const LONGEST_PAUSE_MS = 8000;
 const REFUSALS = [400, 401, 403, 404, 405, 406];
 const NOTHING = new Shared({ items: [], columns: [], loaded: false, error: null });
 const lists = new Map();
+let listing = 0; // requests under way
 
 /** Whether the server answers. */
 export const connected = new Shared(true);
@@ -33,7 +35,7 @@ class List extends Shared {
     const { signal } = (this.control = new AbortController());
     try {
       if (!this.version) await this.list(signal);
-      if (this.resource.verbs.includes("watch") && !this.foreign) this.watch();
+      if (this.resource.verbs.includes("watch") && !this.foreign) this.watchSoon();
       else this.again(POLL_MS);
     } catch (error) {
       if (signal.aborted) return;
@@ -68,7 +70,10 @@ class List extends Shared {
 
   async list(signal) {
     const path = withQuery(this.path, { ...this.query, pretty: "false" }); // browsers get indented answers otherwise
-    const answer = await request(path, { accept: this.table ? TABLE : undefined, signal });
+    const asked = takeAhead(path) ?? request(path, { accept: this.table ? TABLE : undefined, signal });
+    listing += 1;
+    const answer = await asked.finally(() => (listing -= 1));
+    signal.throwIfAborted();
     this.columns = answer.columnDefinitions ?? [];
     this.entries = new Map(this.itemsOf(answer, answer.items ?? []).map((item) => [keyOf(item), item]));
     this.version = answer.metadata.resourceVersion;
@@ -82,6 +87,11 @@ class List extends Shared {
     const seen = Date.now();
     if (!this.table) return objects.map((object) => ({ ...object, apiVersion, kind }));
     return (answer.rows ?? []).map(({ cells, object }) => ({ apiVersion, kind, metadata: object.metadata, cells, seen }));
+  }
+
+  /** Lets the lists that a view waits for go first, for a second at most. The watch then tells what has happened meanwhile. */
+  watchSoon(tries = 10) {
+    this.timer = setTimeout(() => (listing && tries ? this.watchSoon(tries - 1) : this.watch()), 100);
   }
 
   watch() {

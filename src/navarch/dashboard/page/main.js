@@ -1,37 +1,12 @@
-// Starts the page: takes the token from the address, finds out who the viewer is, and shows the view that the route names.
-import { discover, request, resourceNamed, resources, session, token } from "./api.js";
+// Shows the view that the route names, once start.js knows who the viewer is.
+import { resourceNamed, resources, session, token } from "./api.js";
 import { Frame } from "./frame.js";
 import { KindsPage, canBeListed } from "./kinds.js";
 import { ListPage } from "./list.js";
 import { MapPage } from "./map.js";
-import { go, namespace, route } from "./router.js";
-import { Failure, html, render, useAsync, useShared, useState } from "./ui.js";
-
-/** Takes `#token=...` or the one-time `#ticket=...` out of the address. Either may be followed by `&route=/list/pods`. */
-async function takeToken() {
-  const given = new URLSearchParams(location.hash.startsWith("#/") ? "" : location.hash.slice(1));
-  if (!given.has("token") && !given.has("ticket")) return;
-  go(`#${given.get("route") ?? "/"}`, { replace: true });
-  const exchanged =
-    given.has("ticket") &&
-    (await request("/navarch/local/ticket", { method: "POST", bearer: given.get("ticket") }).catch(() => null));
-  token.set(given.get("token") ?? exchanged?.token ?? token.value);
-}
-
-async function signIn() {
-  const body = { apiVersion: "authentication.k8s.io/v1", kind: "SelfSubjectReview" };
-  const [review, context] = await Promise.all([
-    request("/apis/authentication.k8s.io/v1/selfsubjectreviews", { method: "POST", body }),
-    location.protocol === "http:" ? request("/navarch/local/context") : {},
-    discover(),
-  ]);
-  const user = review.status.userInfo;
-  const own = context.namespace || user.username.match(/^system:serviceaccount:([^:]+):/)?.[1] || "";
-  session.set({ user, context: context.name ?? location.host, routes: context.routes ?? [] });
-  if (sessionStorage.getItem("namespace") === null) namespace.set(own);
-  token.refused = false;
-  return true;
-}
+import { route } from "./router.js";
+import { failure, signIn } from "./start.js";
+import { Failure, html, render, useAsync, useShared } from "./ui.js";
 
 function SignIn({ refused }) {
   const submit = (event) => {
@@ -75,21 +50,17 @@ function View() {
 }
 
 function App() {
-  const bearer = useShared(token);
-  const [attempt, setAttempt] = useState(0);
-  const { value, error } = useAsync(() => bearer && signIn(), [bearer, attempt]);
+  const [bearer, viewer, error] = [useShared(token), useShared(session), useShared(failure)];
   if (!bearer) return html`<${SignIn} refused=${token.refused} />`;
-  if (value) return html`<${Frame}><${View} /><//>`;
+  if (viewer) return html`<${Frame}><${View} /><//>`;
   return (
     error &&
     html`<main class="door card">
       <h1>No connection</h1>
       <${Failure} error=${error} />
-      <button onClick=${() => setAttempt(attempt + 1)}>Try again</button>
+      <button onClick=${signIn}>Try again</button>
     </main>`
   );
 }
 
-addEventListener("hashchange", takeToken);
-await takeToken();
 render(html`<${App} />`, document.getElementById("app"));

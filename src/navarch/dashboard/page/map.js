@@ -4,7 +4,7 @@ import { atMost, boxes, doors, entries, isClusters, serviceWays, troubles, workl
 import { Refused } from "./list.js";
 import { useLive } from "./live.js";
 import { go, hrefOf, hrefTo, namespace } from "./router.js";
-import { Command, Mark, counted, html, useMemo, useShared, useState } from "./ui.js";
+import { Command, Mark, counted, grouped, html, useMemo, useShared, useState } from "./ui.js";
 import { Remedy, afterName, failureOf, useWhy } from "./why.js";
 
 const NAMED_PODS = 150; // where there are more, a pod is a small square
@@ -127,8 +127,8 @@ function Squares({ pods, lit }) {
 
 function Box({ box: { name, node, pods }, lit, named }) {
   const some = atMost(pods, MOST.podsInBox);
-  const drawn = some.map((pod) => `${pod.key} ${pod.health} ${pod.cell("status")} ${lit?.has(pod)}`).join();
-  const inside = useMemo(() => html`<${named ? NamedPods : Squares} pods=${some} lit=${lit} />`, [drawn, named]);
+  const marked = lit ? some.filter((pod) => lit.has(pod)) : [];
+  const inside = useMemo(() => html`<${named ? NamedPods : Squares} pods=${some} lit=${lit} />`, [named, ...some, ...marked]);
   const notes = node
     ? [node.cell("roles"), ...node.cell("status").split(",")].filter((note) => note !== "<none>" && note !== "Ready")
     : [];
@@ -159,17 +159,18 @@ function Summary({ nodes, pods }) {
   const groups = Map.groupBy(pods, (pod) => pod.health);
   return html`<p class="summary">
     <span>${nodes.length > 0 && `${counted(nodes.length, "node")}, `}${counted(pods.length, "pod")}</span>
-    ${Object.entries(words).map(([health, word]) => groups.has(health) && html`<span><span class="mark ${health}"></span> ${groups.get(health).length.toLocaleString("en")} ${word}</span>`)}
+    ${Object.entries(words).map(([health, word]) => groups.has(health) && html`<span><span class="mark ${health}"></span> ${grouped(groups.get(health).length)} ${word}</span>`)}
   </p>`;
 }
 
 function useMap() {
   const lists = ["pods", "nodes", "services", ...OTHERS].map((id) => useList(id));
   const [ingresses, gateways, routes] = DOORS.map((id) => useList(id, false).items);
+  const loaded = lists.every((list) => list.loaded || !list.resource); // with only some, it would tell of troubles that are none
   const drawn = useMemo(() => {
-    const [pods, nodes, services, ...others] = lists.map(entries);
+    const [pods, nodes, services, ...others] = lists.map((list) => (loaded ? entries(list) : []));
     const inner = serviceWays(services, pods, others.flat());
-    const known = lists[2].loaded && !lists[2].error; // else every door would seem to lead nowhere
+    const known = !lists[2].error; // else every door would seem to lead nowhere
     const toPods = inner.filter((way) => way.pods || !isClusters(way) || namespace.value === "kube-system");
     const ways = [...(known ? doors({ ingresses, gateways, routes }, inner, namespace.value) : []), ...toPods];
     return {
@@ -180,7 +181,7 @@ function useMap() {
       troubles: troubles({ nodes, pods, ways, others: others.flat() }),
     };
   }, [...lists.map((list) => list.items), ingresses, gateways, routes]);
-  return { ...drawn, list: lists[0] };
+  return { ...drawn, list: { ...lists[0], loaded } };
 }
 
 export function MapPage() {

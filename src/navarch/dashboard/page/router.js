@@ -1,6 +1,6 @@
 // The address's fragment says what is shown: #/, #/list/pods, #/object/deployments.apps/NAMESPACE/NAME?tab=logs, #/learn/...
 import { resourceFor, withQuery } from "./api.js";
-import { Shared } from "./ui.js";
+import { Shared } from "./shared.js";
 
 function parse() {
   const [path, query] = location.hash.slice(1).split(/\?(.*)/);

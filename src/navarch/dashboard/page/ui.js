@@ -1,27 +1,13 @@
-// What every view is built from: preact with htm, shared state, and a few small components.
+// What every view is built from: preact with htm, hooks, and a few small components.
 // Text from the cluster is only ever a child or an attribute of an element; the content security policy refuses HTML strings.
 import { h } from "./packages/preact.js";
 import { useEffect, useLayoutEffect, useReducer, useState } from "./packages/hooks.js";
 import htm from "./packages/htm.js";
+import { visible } from "./shared.js";
 
 export { render } from "./packages/preact.js";
 export * from "./packages/hooks.js";
 export const html = htm.bind(h);
-
-/** A value that components follow with `useShared`. */
-export class Shared {
-  listeners = new Set();
-
-  constructor(value) {
-    this.value = value;
-  }
-
-  set(value) {
-    if (value === this.value) return;
-    this.value = value;
-    for (const listener of [...this.listeners]) listener();
-  }
-}
 
 export function useShared(shared) {
   const [, redraw] = useReducer((count) => count + 1, 0);
@@ -33,10 +19,6 @@ export function useShared(shared) {
   }, [shared]);
   return seen;
 }
-
-/** Whether somebody can see this tab. One that nobody sees asks the cluster nothing. */
-export const visible = new Shared(!document.hidden);
-document.addEventListener("visibilitychange", () => visible.set(!document.hidden));
 
 const outcomeOf = (result) => Promise.resolve(result).then((value) => ({ value }), (error) => ({ error }));
 
@@ -105,12 +87,13 @@ export function duration(span) {
 }
 
 export const age = (timestamp, now = Date.now()) => (timestamp ? duration((now - Date.parse(timestamp)) / 1000) : "");
-export const counted = (count, word) => `${count.toLocaleString("en")} ${word}${count === 1 ? "" : "s"}`;
 
-let collator; // made when it is first needed, since that takes some milliseconds
+/** Returns a count as "5,000". `toLocaleString` is slow the first time, which would be in the first view. */
+export const grouped = (count) => String(count).replace(/\B(?=(\d{3})+$)/g, ",");
+export const counted = (count, word) => `${grouped(count)} ${word}${count === 1 ? "" : "s"}`;
 
 /** Orders texts as people do: web-2 before web-10. */
-export const naturally = (one, other) => (collator ??= new Intl.Collator("en", { numeric: true })).compare(one, other);
+export const naturally = new Intl.Collator("en", { numeric: true }).compare;
 export const byName = (one, other) => naturally(one.metadata.name, other.metadata.name);
 
 const HEALTH_WORDS = { well: "well", waiting: "waiting", failing: "not well", done: "finished" };

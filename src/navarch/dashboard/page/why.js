@@ -1,6 +1,7 @@
 // Asks the engine of `navarch why` about an object, and shows its answer.
 import { request, withQuery } from "./api.js";
-import { Command, Mark, html, useEffect, useRef, useShared, useState, visible } from "./ui.js";
+import { visible } from "./shared.js";
+import { Command, Mark, html, useEffect, useRef, useShared, useState } from "./ui.js";
 
 const AT_ONCE = 2; // questions under way
 const SOONEST_MS = 3000; // an object that keeps changing is not asked about more often

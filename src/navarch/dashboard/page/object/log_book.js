@@ -1,6 +1,6 @@
 // Follows the logs of several containers over WebSockets, and keeps their newest lines in the order of their times.
 import { request, socket, withQuery } from "../api.js";
-import { Shared } from "../ui.js";
+import { Shared } from "../shared.js";
 
 export const MOST_LINES = 2000;
 const LONGEST_LINE = 4000;

@@ -1,6 +1,7 @@
 // The logs of all of an object's pods together, live.
 import { pathOf, resourceNamed } from "../api.js";
-import { Failure, counted, html, useEffect, useLayoutEffect, useMemo, useRef, useShared, useState, visible } from "../ui.js";
+import { visible } from "../shared.js";
+import { Failure, counted, html, useEffect, useLayoutEffect, useMemo, useRef, useShared, useState } from "../ui.js";
 import { LogBook, MOST_LINES } from "./log_book.js";
 import { Choice, Switch } from "./parts.js";
 import { containersOf } from "./pods.js";
