@@ -16,7 +16,6 @@ from navarch.cli.common import access, cluster_options, output_option, printable
 
 if TYPE_CHECKING:
     from navarch.machinery.types import Obj
-    from navarch.why.engine import Fetch
     from navarch.why.explanation import Explanation
     from navarch.why.remote import Remote
 
@@ -48,13 +47,7 @@ class Asking(NamedTuple):
         return access(self.name, self.state_root, self.run_root), kubeconfig.user_file()
 
     @contextmanager
-    def connected(self) -> Generator[tuple[Fetch, str]]:
-        """Yields how to read the API as the context's user, and the namespace."""
-        with self.remote() as (remote, namespace):
-            yield remote.fetch, namespace
-
-    @contextmanager
-    def remote(self) -> Generator[tuple[Remote, str]]:
+    def connected(self) -> Generator[tuple[Remote, str]]:
         """Yields the server, and the namespace. What is refused ends the command."""
         from navarch.why.engine import Unknown
         from navarch.why.explanation import NotFound
@@ -97,25 +90,24 @@ def _object(asking: Asking, words: Sequence[str]) -> None:
 
     alone = len(words) == 1 and words[0] not in ("", *FIRST_WORDS) and "/" not in words[0]
     kind, name = ("", words[0]) if alone else _kind_and_name(words)
-    with asking.connected() as (fetch, namespace):
-        found = ask(kind, name, namespace, fetch) if kind else ask_by_name(name, namespace, fetch)
+    with asking.connected() as (remote, namespace):
+        found = ask(kind, name, namespace, remote.fetch) if kind else ask_by_name(name, namespace, remote.fetch)
     asking.show(found.to_json(), found.lines())
 
 
 def _everything(asking: Asking, everywhere: bool) -> None:
     from navarch.why.overview import survey
 
-    with asking.connected() as (fetch, namespace):
-        found = survey("" if everywhere else namespace, fetch, time.time())
+    with asking.connected() as (remote, namespace):
+        found = survey("" if everywhere else namespace, remote.fetch, time.time())
     asking.show(found.to_json(), found.lines())
 
 
 def _connection(asking: Asking, words: Sequence[str], protocol: str) -> None:
-    from urllib.parse import quote
-
     from navarch.client.resources import PODS
     from navarch.why import connection
     from navarch.why.asking import not_found
+    from navarch.why.engine import read
     from navarch.why.explanation import Explanation
     from navarch.why.trace import parse_target
 
@@ -128,10 +120,10 @@ def _connection(asking: Asking, words: Sequence[str], protocol: str) -> None:
         target = parse_target(words[1], protocol)
     except ValueError as error:
         raise click.UsageError(str(error)) from None
-    with asking.connected() as (fetch, namespace):
-        if (source := fetch(PODS.path(quote(namespace, safe=""), quote(name, safe="")))) is None:
-            raise not_found(PODS, "Pod", name, namespace, fetch)
-        found = Explanation(f"Pod {namespace}/{name} to {words[1]}", connection.explain(source, target, fetch))
+    with asking.connected() as (remote, namespace):
+        if (source := read(remote.fetch, PODS, name, namespace)) is None:
+            raise not_found(PODS, "Pod", name, namespace, remote.fetch)
+        found = Explanation(f"Pod {namespace}/{name} to {words[1]}", connection.explain(source, target, remote.fetch))
     asking.conclude(found, {"source": f"{namespace}/{name}", "target": target._asdict()})
 
 
@@ -143,8 +135,8 @@ def _url(asking: Asking, text: str, method: str, headers: Sequence[str]) -> None
         question = url.parse(text, method, headers)
     except ValueError as error:
         raise click.UsageError(str(error)) from None
-    with asking.connected() as (fetch, _):
-        found = Explanation(f"{question.request.method} {text}", url.explain(question, fetch))
+    with asking.connected() as (remote, _):
+        found = Explanation(f"{question.request.method} {text}", url.explain(question, remote.fetch))
     asking.conclude(found, {"url": text})
 
 
@@ -156,7 +148,7 @@ def _forbidden(asking: Asking, words: Sequence[str], user: str, groups: Sequence
     message = sys.stdin.read(MOST_MESSAGE) if list(words) == ["-"] else " ".join(words)
     if groups and not user and not question.from_message(message):
         raise click.UsageError("--as-group goes with --as")
-    with asking.remote() as (remote, namespace):
+    with asking.connected() as (remote, namespace):
         asked = question.from_message(message, groups)
         if not asked and (finding := question.other_refusal(message, namespace)):
             found = Explanation("The refusal", [finding._replace(check="message")])

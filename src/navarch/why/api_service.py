@@ -39,7 +39,7 @@ def _service(subject: Subject, remote: Remote) -> Finding | None:
         return Finding("failed", f"{subject} needs {name}, which does not exist", subject.kubectl("delete"), details)
     ports: list[int] = [each["port"] for each in found["spec"].get("ports") or ()]
     if ports and remote.port not in ports and found["spec"]["type"] == "ClusterIP":
-        reason = f"{subject} sends to port {remote.port} of {name}, which has only {some([str(p) for p in ports])}"
+        reason = f"{subject} sends to port {remote.port} of {name}, which has only {some(ports)}"
         return Finding("failed", reason, mending.merge(subject.obj, {"spec": {"service": {"port": ports[0]}}}))
     return service.behind(subject, found)
 

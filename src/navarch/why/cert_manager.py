@@ -10,9 +10,10 @@ from navarch.client.interface import Resource
 from navarch.client.resources import SECRETS
 from navarch.ingress.gateway.fields import entries, part
 from navarch.machinery.types import Obj, key_of
-from navarch.why import mending
+from navarch.why import generic, mending
 from navarch.why.engine import Finding
 from navarch.why.subject import Checks, Subject, brief
+from navarch.why.words import nearest
 
 GROUP = "cert-manager.io"
 ISSUERS = {"Issuer": Resource(GROUP, "v1", "issuers"), "ClusterIssuer": Resource(GROUP, "v1", "clusterissuers", False)}
@@ -60,7 +61,7 @@ def _no_issuer(subject: Subject, kind: str, name: str) -> Finding:
     if subject.facts.get(ISSUERS[other], name, subject.namespace):
         remedy = mending.merge(subject.obj, {"spec": {"issuerRef": {"kind": other}}})
         return Finding("failed", f"{lacks}: there is {other} {name}", remedy)
-    if like := mending.nearest(name, mending.names_of(subject.facts.list(ISSUERS[kind], subject.namespace))):
+    if like := nearest(name, mending.names_of(subject.facts.list(ISSUERS[kind], subject.namespace))):
         remedy = mending.merge(subject.obj, {"spec": {"issuerRef": {"name": like}}})
         return Finding("failed", f"{lacks}: there is {kind} {like}", remedy)
     return Finding("failed", lacks, f"kubectl get issuers,clusterissuers -n {subject.namespace}")
@@ -85,7 +86,7 @@ def _request(subject: Subject) -> Iterator[Finding]:
     elif not _condition(request, "Approved"):
         remedy = f"cmctl approve {key_of(request).name} -n {subject.namespace}"
         failed = Finding("failed", f"nobody has approved {whose}", remedy)
-        yield mending.overdue(subject, f"{whose} waits to be approved", failed, created_at(request))
+        yield generic.overdue(subject, f"{whose} waits to be approved", failed, created_at(request))
     elif ready.get("status") != "True":
         yield Finding("waiting", f"{whose} waits for its issuer: {_says(ready)}", describe)
 
@@ -115,7 +116,7 @@ def _conditions(subject: Subject) -> Iterator[Finding]:
     elif not ready:
         remedy = "kubectl get pods -A -l app.kubernetes.io/name=cert-manager"
         failed = Finding("failed", f"cert-manager has not looked at {subject}", remedy)
-        yield mending.overdue(subject, f"{subject} waits for cert-manager", failed)
+        yield generic.overdue(subject, f"{subject} waits for cert-manager", failed)
     elif ready.get("status") == "True":
         yield Finding("ok", f"{subject} is ready")
     elif issuing:

@@ -8,10 +8,11 @@ from collections.abc import Iterator
 from navarch.api.certificates.certificatesigningrequest import APPROVED, DENIED, FAILED, decoded
 from navarch.api.objects import condition_of, time_of
 from navarch.controllers.certificates.signer import SIGNERS, judged
-from navarch.why import mending
+from navarch.why import generic
 from navarch.why.engine import Finding
 from navarch.why.subject import Checks, Subject, brief
 from navarch.why.tls_secret import chain_of, untimely
+from navarch.why.words import nearest
 
 ANEW = "make a new request: this one cannot be changed"
 
@@ -31,11 +32,11 @@ def _request(subject: Subject) -> Iterator[Finding]:
         remedy = f"kubectl certificate approve {shlex.quote(subject.name)}"
         yield Finding("failed", f"nobody has approved {subject}", remedy, [_asks_for(subject)])
     else:
-        like = mending.nearest(signer, list(SIGNERS)) if signer not in SIGNERS else ""
+        like = nearest(signer, list(SIGNERS)) if signer not in SIGNERS else ""
         remedy = f"make a new request for the signer {like}" if like else f"start the controller that signs as {signer}"
         silent = Finding("failed", f"{subject} is approved, but no signer answers to the name {signer}", remedy)
         since = time_of(approved.get("lastUpdateTime"))
-        yield mending.overdue(subject, f"{subject} is approved, and waits for its signer", silent, since)
+        yield generic.overdue(subject, f"{subject} is approved, and waits for its signer", silent, since)
 
 
 def _issued(subject: Subject) -> Finding:

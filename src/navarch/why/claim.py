@@ -20,7 +20,7 @@ from navarch.why import generic, mending, misfits
 from navarch.why.engine import Finding, Unknown
 from navarch.why.misfits import anew
 from navarch.why.subject import Checks, Subject, brief
-from navarch.why.words import some, word
+from navarch.why.words import nearest, some, word
 
 SOURCES = {"PersistentVolumeClaim": resources.PERSISTENT_VOLUME_CLAIMS, "VolumeSnapshot": resources.VOLUME_SNAPSHOTS}
 
@@ -83,7 +83,7 @@ def _named(subject: Subject, name: str) -> Finding:
         found = None if matching.bound_to(volume, subject.obj) else misfits.of(subject, volume, selected=False)
         return found.finding(subject, f"{asks}, which") if found else _about_to(subject, volume)
     free = [each for each in subject.facts.list(PERSISTENT_VOLUMES) if not each["spec"].get("claimRef")]
-    if like := mending.nearest(name, mending.names_of(free)):
+    if like := nearest(name, mending.names_of(free)):
         return Finding("failed", f"{asks}, which does not exist: there is {like}", anew(subject, {"volumeName": like}))
     return Finding("failed", f"{asks}, which does not exist", anew(subject, {"volumeName": None}))
 
@@ -101,8 +101,8 @@ def _unbound(subject: Subject) -> Finding:
         better = _better_class(subject, name)
         reason = f"{subject} names the StorageClass {name}, which does not exist"
         return Finding("failed", reason, better or "kubectl get storageclasses", misfits.ANEW if better else ())
-    if nearest := misfits.nearest(subject, volumes):
-        return nearest.finding(subject, f"no volume fits {subject}: the nearest, {key_of(nearest.volume).name},")
+    if misfit := misfits.nearest(subject, volumes):
+        return misfit.finding(subject, f"no volume fits {subject}: the nearest, {key_of(misfit.volume).name},")
     lacks = f"its class {name} makes none" if name else "it has no class that would make one"
     remedy = _better_class(subject, "") or "make a PersistentVolume for it"
     return Finding("failed", f"no free volume is there for {subject}, and {lacks}", remedy)
@@ -113,7 +113,7 @@ def _better_class(subject: Subject, wrong: str) -> str:
     classes = [each for each in subject.facts.list(STORAGE_CLASSES) if key_of(each).name != class_of(subject.obj)]
     making = [each for each in classes if each["provisioner"] != matching.NO_PROVISIONER]
     usual = matching.default_class(making) or (making[0] if len(making) == 1 else None)
-    name = mending.nearest(wrong, mending.names_of(classes)) or (key_of(usual).name if usual else "")
+    name = nearest(wrong, mending.names_of(classes)) or (key_of(usual).name if usual else "")
     return name and anew(subject, {"storageClassName": name})
 
 
@@ -153,14 +153,13 @@ def _provisioner(subject: Subject, storage_class: Obj) -> Finding:
         failed = Finding("failed", f"{waiting}, which is installed and does not answer", "kubectl get pods -A")
     else:
         failed = Finding("failed", f"{waiting}, which does not answer and seems not to be installed", better)
-    return mending.overdue(subject, waiting, failed)
+    return generic.overdue(subject, waiting, failed)
 
 
 def _source(subject: Subject) -> Finding | None:
     source = subject.spec.get("dataSource") or {}
-    if (kind := source.get("kind")) in SOURCES and not subject.facts.get(
-        SOURCES[kind], source["name"], subject.namespace
-    ):
+    kind = source.get("kind", "")
+    if kind in SOURCES and not subject.facts.get(SOURCES[kind], source["name"], subject.namespace):
         reason = f"{subject} is to be filled from {kind} {source['name']}, which does not exist"
         return Finding("failed", reason, f"kubectl get {SOURCES[kind].plural} -n {subject.namespace}")
     return None

@@ -7,7 +7,7 @@ from contextlib import suppress
 from ipaddress import ip_address, ip_network
 
 from navarch.api.objects import condition_of, is_ready, is_terminal, phase_of, pod_ips
-from navarch.apiserver.outbound.reachability import is_real
+from navarch.api.well_known import SERVICE_NAME
 from navarch.client.resources import NAMESPACES, NODES, PODS, SERVICE_CIDRS, SERVICES
 from navarch.controllers.endpoints.backends import target_port
 from navarch.machinery.names import ip_family
@@ -15,8 +15,9 @@ from navarch.machinery.types import Obj, key_of
 from navarch.proxy.services import Kind, is_ours
 from navarch.why import engine, names, policy
 from navarch.why.engine import Facts, Fetch, Finding, Unknown
+from navarch.why.sockets import NoSockets, sockets_of
 from navarch.why.trace import MAX_DESTINATIONS, Destination, Target, Trace
-from navarch.why.words import some
+from navarch.why.words import label_list, some
 
 
 def explain(source: Obj, target: Target, fetch: Fetch) -> list[Finding]:
@@ -144,8 +145,8 @@ def _endpoints(trace: Trace) -> Iterator[Finding]:
 def why_no_endpoint(trace: Trace, service: Obj) -> tuple[str, str]:
     """Returns a reason and a remedy."""
     spec, (namespace, name) = service["spec"], key_of(service)
-    selector = ",".join(f"{key}={value}" for key, value in (spec.get("selector") or {}).items())
-    slices = f"kubectl get endpointslices -n {namespace} -l kubernetes.io/service-name={name}"
+    selector = label_list(spec.get("selector") or {})
+    slices = f"kubectl get endpointslices -n {namespace} -l {SERVICE_NAME}={name}"
     if not selector:
         return "the Service has no selector, and no ready endpoint for this port", f"set spec.selector, or see {slices}"
     pods = [pod for pod in trace.facts.list(PODS, namespace, labelSelector=selector) if not is_terminal(pod)]
@@ -203,21 +204,6 @@ def _port(trace: Trace) -> Iterator[Finding]:
     findings = [_listens(trace, end) for end in trace.destinations]
     if findings:
         yield min(findings, key=lambda finding: ("failed", "unknown", "ok").index(finding.result))
-
-
-class NoSockets(Unknown):
-    """A node cannot tell which sockets a pod has."""
-
-
-def sockets_of(facts: Facts, pod: Obj) -> list[Obj]:
-    """Returns the sockets at which a pod listens, as its kubelet tells them."""
-    node = facts.get(NODES, name := pod["spec"].get("nodeName", ""))
-    if not node or not is_real(node):
-        raise NoSockets(f"node {name} runs no real containers")
-    sockets: list[Obj] | None = facts.at(NODES.path("", name, f"proxy/sockets/{key_of(pod)}"))
-    if sockets is None:
-        raise NoSockets(f"the kubelet of node {name} does not tell the sockets of pod {key_of(pod)}")
-    return sockets
 
 
 def _listens(trace: Trace, end: Destination) -> Finding:

@@ -13,10 +13,9 @@ from navarch.machinery.patterns import compiled
 from navarch.machinery.tables import duration
 from navarch.machinery.trees import get
 from navarch.machinery.types import Obj, key_of
-from navarch.why.asking import MOST_NAMES, nearest
 from navarch.why.engine import Finding, Unknown
 from navarch.why.subject import Subject, brief, last_seen
-from navarch.why.words import counted, some, word
+from navarch.why.words import MOST_NAMES, counted, nearest_or_longer, some, word
 
 SIGNALS = {
     1: "SIGHUP",
@@ -179,7 +178,7 @@ def missing_reference(pod: Subject, who: str, message: str) -> Finding | None:
         kind, name = ("ConfigMap" if found[1] == "configmap" else "Secret"), found[2]
         with suppress(Unknown):
             others = pod.facts.list(CONFIG_MAPS, pod.namespace, limit=str(MOST_NAMES)) if kind == "ConfigMap" else ()
-            if meant := nearest(name, (key_of(each).name for each in others)):
+            if meant := nearest_or_longer(name, (key_of(each).name for each in others)):
                 details.append(f"did you mean ConfigMap {meant}?")
         create = "configmap" if kind == "ConfigMap" else "secret generic"
         remedy = f"kubectl create {create} {word(name)} {where} --from-literal=KEY=VALUE"

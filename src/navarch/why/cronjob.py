@@ -21,7 +21,7 @@ LATE_SECONDS = 30
 
 
 def _creation(cron: Subject) -> Iterator[Finding]:
-    """A refusal is over once a Job has been made since."""
+    """Finds a refusal that is newer than the last Job."""
     if not cron.spec.get("suspend"):
         made = time_of(cron.status.get("lastScheduleTime"))
         yield from workloads.refusals(cron, rfc3339(made + LATE_SECONDS), "its Job")
@@ -60,7 +60,7 @@ def _schedule(cron: Subject) -> Iterator[Finding]:
 
 
 def _overdue(cron: Subject) -> Iterator[Finding]:
-    """A time without a Job proves nothing by itself: the schedule may have been changed since."""
+    """Finds what has kept a Job from starting. A time without one proves nothing: the schedule may have been changed since."""
     running, deadline = get(cron.status, "active", 0, "name"), cron.spec.get("startingDeadlineSeconds")
     if running and cron.spec.get("concurrencyPolicy") == "Forbid":
         said = f"{cron} starts no Job while Job {running} is at work, since its concurrencyPolicy is Forbid"

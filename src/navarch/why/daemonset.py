@@ -12,7 +12,7 @@ from navarch.machinery.types import Obj, key_of
 from navarch.why import workloads
 from navarch.why.engine import Finding
 from navarch.why.subject import Checks, Subject
-from navarch.why.words import some
+from navarch.why.words import label_list, some
 
 ANY_TAINT = ({"operator": "Exists"},)
 
@@ -28,7 +28,7 @@ def _nodes(subject: Subject) -> Iterator[Finding]:
     fit, nodes = fit_of(subject.obj), subject.facts.list(NODES, limit=str(workloads.MOST_LISTED))
     matching = [node for node in nodes if fit._replace(tolerations=ANY_TAINT).on(node)[0]]
     tainted = [key_of(node).name for node in matching if not fit.on(node)[0]]
-    labels = ",".join(f"{key}={value}" for key, value in fit.selector.items())
+    labels = label_list(fit.selector)
     if subject.status.get("desiredNumberScheduled") or len(tainted) < len(matching):
         if tainted:
             yield Finding("ok", f"it does not tolerate the taints of {some(tainted)}")
@@ -46,7 +46,7 @@ def _nodes(subject: Subject) -> Iterator[Finding]:
 
 
 def _absent_platform(selector: Mapping[str, str], nodes: Sequence[Obj]) -> str:
-    """Charts bring a DaemonSet for each system, such as Windows, whether the cluster has it or not."""
+    """Names a system that no node has. Charts bring a DaemonSet for Windows, whether the cluster has it or not."""
     for key in ("kubernetes.io/os", "kubernetes.io/arch"):
         if key in selector and all(labels_of(node).get(key) != selector[key] for node in nodes):
             return f"{key}={selector[key]}"
@@ -60,8 +60,4 @@ def _replicas(subject: Subject) -> Iterator[Finding]:
         yield workloads.readiness(subject, status.get("numberReady", 0), wanted, done)
 
 
-def _pods(subject: Subject) -> Iterator[Finding]:
-    return workloads.failing(subject, workloads.active_pods(subject))
-
-
-CHECKS: Checks = {"creation": _creation, "nodes": _nodes, "replicas": _replicas, "pods": _pods}
+CHECKS: Checks = {"creation": _creation, "nodes": _nodes, "replicas": _replicas, "pods": workloads.failing_pods}

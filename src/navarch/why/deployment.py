@@ -42,7 +42,7 @@ def _replicas(subject: Subject) -> Iterator[Finding]:
 
 
 def _pods(subject: Subject) -> Iterator[Finding]:
-    """The pods of an old ReplicaSet matter only where there is no new one, or where they do not go."""
+    """Looks into the newest ReplicaSet's pods. Older ones matter only where there is no new one."""
     sets = workloads.owned(subject, REPLICA_SETS)
     new = find_new(subject.obj, sets)
     yield from workloads.failing(

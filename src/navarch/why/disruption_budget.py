@@ -7,6 +7,7 @@ from contextlib import suppress
 
 from navarch.api.objects import condition_of, is_active, labels_of, selects
 from navarch.client.resources import DISRUPTION_BUDGETS
+from navarch.machinery.selectors import from_label_selector
 from navarch.machinery.types import key_of
 from navarch.why import workloads
 from navarch.why.engine import Finding, Unknown
@@ -29,7 +30,7 @@ def _pods(budget: Subject) -> Iterator[Finding]:
     if selector is None:
         yield Finding("failed", f"{who} protects nothing: it has no selector", budget.kubectl("edit", " # selector"))
     elif not (pods := workloads.selected(budget)):
-        labels = workloads.selector_text(selector)
+        labels = str(from_label_selector(selector))
         said = f"{who} protects nothing: " + (f"no pod has the labels {labels}" if labels else "there are no pods")
         if _rests(budget) or well_owner(budget):
             yield Finding("ok", f"{who} has no pods to protect at present")

@@ -17,7 +17,7 @@ from navarch.apiserver.negotiate import dump
 from navarch.apiserver.request import Request, Response
 from navarch.apiserver.server import ApiServer
 from navarch.machinery import errors
-from navarch.why.engine import Unknown, decoded
+from navarch.why.engine import NoRoom, Unknown, decoded
 from navarch.why.explanation import PATH, NotFound, Question
 
 AT_ONCE, OF_ONE_USER = 4, 2
@@ -81,7 +81,7 @@ class _Reader:
     def fetch(self, path: str) -> Any:
         seconds = min(FETCH_SECONDS, self._deadline - time.monotonic())
         if seconds <= 0 or self._fetches <= 0 or self._bytes <= 0:
-            raise Unknown("there is more to look at than one answer has room for")
+            raise NoRoom
         self._fetches -= 1
         asked = self._transport.request("GET", path, {"Accept": "application/json, */*"}, timeout=seconds)
         try:

@@ -19,7 +19,7 @@ from navarch.machinery.types import Obj
 
 T = TypeVar("T")
 ODD_OBJECT = (ArithmeticError, AttributeError, LookupError, TypeError, ValueError)
-"""What a check raises over an object that nobody has foreseen. Its writer must not keep others from their answers."""
+"""The errors of a check that meets an object that nobody has foreseen. Its writer must not keep others from their answers."""
 
 
 class Finding(NamedTuple):
@@ -42,6 +42,13 @@ class Unknown(Exception):
     """Something cannot be found out, most often because the user may not see it. The message says why."""
 
 
+class NoRoom(Unknown):
+    """An answer has used up the requests or the time that it may take."""
+
+    def __init__(self) -> None:
+        super().__init__("there is more to look at than one answer has room for")
+
+
 class _Missing(Exception):
     """A fact has not been fetched yet. The argument is its path."""
 
@@ -51,7 +58,7 @@ Fetch = Callable[[str], Any]
 
 
 def decoded(status: int, content_type: str, body: bytes) -> Any:
-    """Makes of an HTTP answer what a `Fetch` returns: JSON or text. The items of a list get their kind."""
+    """Returns the JSON or text of an HTTP answer, as a `Fetch` does. The items of a list get their kind and version."""
     if status == 404:
         return None
     found: Any = body.decode(errors="replace")
@@ -63,7 +70,20 @@ def decoded(status: int, content_type: str, body: bytes) -> Any:
     if (kind := str(get(found, "kind"))).endswith("List") and not get(found, "metadata", "name"):
         for item in found.get("items") or ():
             item.setdefault("kind", kind.removesuffix("List"))
+            item.setdefault("apiVersion", found.get("apiVersion", ""))
     return found
+
+
+def read(fetch: Fetch, resource: Resource, name: str, namespace: str = "") -> Obj | None:
+    """Returns an object; None where it is not there. Raises Unknown."""
+    if name in ("", ".", "..") or "/" in name + namespace:  # no object has such a name, and it would be another path
+        return None
+    return fetch(resource.path(quote(namespace, safe=""), quote(name, safe="")))
+
+
+def read_list(fetch: Fetch, resource: Resource, namespace: str = "", **query: str) -> Sequence[Obj]:
+    """Returns the objects of a namespace, or of all. Raises Unknown."""
+    return get(fetch(f"{resource.path(quote(namespace, safe=''))}?{urlencode(query)}"), "items", default=())
 
 
 class Facts:
@@ -80,15 +100,10 @@ class Facts:
         return answer
 
     def get(self, resource: Resource, name: str, namespace: str = "") -> Obj | None:
-        if (
-            name in ("", ".", "..") or "/" in name + namespace
-        ):  # no object has such a name, and it would be another path
-            return None
-        return self.at(resource.path(quote(namespace, safe=""), quote(name, safe="")))
+        return read(self.at, resource, name, namespace)
 
     def list(self, resource: Resource, namespace: str = "", **query: str) -> Sequence[Obj]:
-        found = self.at(f"{resource.path(quote(namespace, safe=''))}?{urlencode(query)}")
-        return (found.get("items") or ()) if found else ()
+        return read_list(self.at, resource, namespace, **query)
 
 
 def run(
@@ -114,11 +129,11 @@ def run(
             break
 
 
-def settle(read: Callable[[], T], facts: Facts, fetch: Fetch) -> T:
+def settle(function: Callable[[], T], facts: Facts, fetch: Fetch) -> T:
     """Returns the value of a function that reads `facts`. Raises Unknown."""
     while True:
         try:
-            return read()
+            return function()
         except _Missing as missing:
             facts.answers[missing.args[0]] = _answer(fetch, missing.args[0])
 

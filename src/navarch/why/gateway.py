@@ -18,7 +18,7 @@ from navarch.why import entrances, generic, mending, tls_secret
 from navarch.why.engine import Finding, Unknown
 from navarch.why.proxies import missing_grant, missing_secret, proxy_trouble
 from navarch.why.subject import Checks, Subject, brief
-from navarch.why.words import some
+from navarch.why.words import nearest_or_only, some
 
 
 def _class_of(subject: Subject) -> Obj | None:
@@ -31,7 +31,7 @@ def _class(subject: Subject) -> Iterator[Finding]:
         yield Finding("ok", f"{subject} has the class {name}, of {part(found, 'spec').get('controllerName')}")
         return
     classes = subject.facts.list(GATEWAY_CLASSES)
-    better = mending.meant(name, mending.names_of(classes)) or next(
+    better = nearest_or_only(name, mending.names_of(classes)) or next(
         iter(mending.names_of(filter(is_ours, classes))), ""
     )
     remedy = mending.merge(subject.obj, {"spec": {"gatewayClassName": better}})
@@ -109,7 +109,7 @@ def _proxy(subject: Subject) -> Iterator[Finding]:
     elif found := _class_of(subject):
         remedy = "navarch status" if is_ours(found) else "start that controller, or use another class"
         reason = f"the controller {part(found, 'spec').get('controllerName')} has not taken {subject}"
-        yield mending.overdue(subject, f"{subject} waits for its controller", Finding("failed", reason, remedy))
+        yield generic.overdue(subject, f"{subject} waits for its controller", Finding("failed", reason, remedy))
 
 
 CHECKS: Checks = {"class": _class, "listeners": _listeners, "proxy": _proxy}

@@ -6,7 +6,7 @@ import re
 from collections.abc import Callable, Iterable, Iterator
 from typing import Any
 
-from navarch.api.objects import time_of
+from navarch.api.objects import created_at, time_of
 from navarch.machinery.tables import age
 from navarch.machinery.trees import get
 from navarch.machinery.types import Obj
@@ -32,7 +32,7 @@ BROKEN = ("failed", "partiallyfailed", "error", "degraded")
 SOUND = ("healthy", "ready", "running", "active", "succeeded", "completed")
 COLLECTORS = ("foregroundDeletion", "orphan")
 PATIENCE_SECONDS = 30
-"""A deletion that is overdue by more than this is stuck."""
+"""A controller that runs has answered within this."""
 RECENT_SECONDS = 600
 """An older warning says nothing of how an object is now."""
 
@@ -55,6 +55,13 @@ def deletion(subject: Subject) -> Iterator[Finding]:
         patch = f'[{{"op":"remove","path":"/metadata/finalizers/{finalizers.index(others[0])}"}}]'
         details = ["remove it by hand only if that controller is gone for good: what it would clean up stays behind"]
         yield Finding("failed", reason, subject.kubectl("patch", f"--type=json -p '{patch}'"), details)
+
+
+def overdue(subject: Subject, waiting: str, failed: Finding, since: float = 0.0) -> Finding:
+    """Waits for a controller while the object is new, and fails once that should have answered."""
+    if subject.now - (since or created_at(subject.obj)) <= PATIENCE_SECONDS:
+        return Finding("waiting", waiting, subject.kubectl("get", "--watch"))
+    return failed
 
 
 def _held_by(subject: Subject) -> str:

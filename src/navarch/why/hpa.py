@@ -52,7 +52,9 @@ def _requests(hpa: Subject) -> Iterator[Finding]:
     metrics = (each.get("resource") or {} for each in hpa.spec.get("metrics") or ())
     for name in (each["name"] for each in metrics if get(each, "target", "averageUtilization")):
         for pod in filter(is_active, workloads.selected(target)):
-            for each in () if get(pod, "spec", "resources", "requests", name) else pod["spec"]["containers"]:
+            if get(pod, "spec", "resources", "requests", name):
+                continue
+            for each in pod["spec"]["containers"]:
                 if get(each, "resources", "requests", name) is None:
                     yield _no_request(hpa, name, each["name"])
                     return

@@ -15,13 +15,14 @@ from navarch.ingress.ingresses.reading import ISSUING, paths_of
 from navarch.ingress.ingresses.translate import translate
 from navarch.ingress.model import CONTROLLER
 from navarch.machinery.types import Obj, key_of
-from navarch.why import entrances, mending, service, tls_secret
+from navarch.why import entrances, generic, mending, service, tls_secret
 from navarch.why.engine import Finding, Unknown
-from navarch.why.proxies import missing_secret, missing_service, proxy_trouble, wrong_port
+from navarch.why.proxies import each_backend, missing_secret, missing_service, proxy_trouble, wrong_port
 from navarch.why.subject import Checks, Subject, brief
-from navarch.why.words import some
+from navarch.why.words import nearest_or_only, some
 
-MOST_BACKENDS = 10
+MOST = 10
+"""So many certificates and problems are looked at."""
 CLASS_ANNOTATION = "kubernetes.io/ingress.class"
 TOLD_ELSEWHERE = ("InvalidBackend", ISSUING)
 """Problems of the translation that have checks of their own."""
@@ -46,7 +47,7 @@ def _class(subject: Subject) -> Iterator[Finding]:
     if not subject.spec.get("ingressClassName") and name and service.addresses_of(subject.obj):
         return  # a controller has taken it by the annotation, which needs no IngressClass
     ours = mending.names_of(each for each in classes if each["spec"].get("controller") == CONTROLLER)
-    better = mending.meant(name, mending.names_of(classes)) or default_class(classes) or next(iter(ours), "")
+    better = nearest_or_only(name, mending.names_of(classes)) or default_class(classes) or next(iter(ours), "")
     patch: Obj = {"spec": {"ingressClassName": better}}
     if CLASS_ANNOTATION in annotations_of(subject.obj):
         patch["metadata"] = {"annotations": {CLASS_ANNOTATION: None}}
@@ -58,27 +59,17 @@ def _class(subject: Subject) -> Iterator[Finding]:
         yield Finding("failed", f"{subject} {lacks}", remedy, [f"there is {some(mending.names_of(classes))}"])
 
 
-def _references(subject: Subject) -> list[tuple[str, Obj]]:
-    """Returns the backends that differ, each with its place in the object."""
-    found = [
+def _backends(subject: Subject) -> Iterator[Finding]:
+    references = [
         (f"/spec/rules/{rule}/http/paths/{index}/backend", path["backend"])
         for rule, each in enumerate(entries(subject.obj, "spec", "rules"))
         for index, path in enumerate(entries(each, "http", "paths"))
     ]
     if default := subject.spec.get("defaultBackend"):
-        found.append(("/spec/defaultBackend", default))
-    return list({str(backend): (place, backend) for place, backend in reversed(found)}.values())[::-1]
-
-
-def _backends(subject: Subject) -> Iterator[Finding]:
-    references = _references(subject)
+        references.append(("/spec/defaultBackend", default))
     if not references:
         yield Finding("failed", f"{subject} has no path, so it sends nothing on", subject.kubectl("edit"))
-    for place, backend in references[:MOST_BACKENDS]:
-        if found := _backend(subject, place, backend):
-            yield found
-    if len(references) > MOST_BACKENDS:
-        yield Finding("unknown", f"only the first {MOST_BACKENDS} backends are looked at")
+    yield from each_backend(subject, references, _backend)
 
 
 def _backend(subject: Subject, place: str, backend: Obj) -> Finding | None:
@@ -97,7 +88,7 @@ def _backend(subject: Subject, place: str, backend: Obj) -> Finding | None:
 
 
 def _tls(subject: Subject) -> Iterator[Finding]:
-    for index, entry in enumerate(entries(subject.obj, "spec", "tls")[:MOST_BACKENDS]):
+    for index, entry in enumerate(entries(subject.obj, "spec", "tls")[:MOST]):
         if not (name := entry.get("secretName")):
             continue
         if not (secret := subject.facts.get(SECRETS, name, subject.namespace)):
@@ -126,7 +117,7 @@ def _rules(subject: Subject) -> Iterator[Finding]:
     with suppress(Unknown):
         rivals = [each for each in ingresses_of(found, caches) if any(host in hosts for host, _ in paths_of(each))]
     problems = translate(key_of(found).name, rivals, caches).problems().get(key_of(subject.obj), ())
-    for problem in problems[:MOST_BACKENDS]:
+    for problem in problems[:MOST]:
         if problem.reason in TOLD_ELSEWHERE or problem.message.startswith(("secrets ", "Secret ")):
             continue
         if problem.reason == "Conflict":
@@ -152,7 +143,7 @@ def _address(subject: Subject) -> Iterator[Finding]:
         controller = found["spec"].get("controller")
         remedy = "navarch status" if controller == CONTROLLER else "start that controller, or use another class"
         failed = Finding("failed", f"{subject} has no address: its controller {controller} has not answered", remedy)
-        yield mending.overdue(subject, f"{subject} waits for its address", failed)
+        yield generic.overdue(subject, f"{subject} waits for its address", failed)
 
 
 CHECKS: Checks = {"class": _class, "backends": _backends, "tls": _tls, "rules": _rules, "address": _address}

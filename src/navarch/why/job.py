@@ -49,7 +49,7 @@ def _progress(job: Subject) -> Iterator[Finding]:
 
 
 def _pods(job: Subject) -> Iterator[Finding]:
-    """A failed pod is the cause unless one has succeeded since."""
+    """Looks into the active pods, and into the last that failed unless one has succeeded since."""
     if _holds(job, "Complete", "SuccessCriteriaMet") or job.spec.get("suspend"):
         return
     pods = sorted(workloads.owned(job), key=created_at)

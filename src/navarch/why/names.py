@@ -24,7 +24,7 @@ class Lookup(NamedTuple):
     """The full name that was found, or else the last that was tried."""
     addresses: Sequence[str] = ()
     service: Obj | None = None
-    """Whose name it is. A headless Service may have no addresses."""
+    """The Service that has the name. A headless one may have no addresses."""
     forwarded: bool = False
     """Servers outside the cluster are asked for it."""
 
@@ -79,7 +79,7 @@ def name_servers(pod: Obj, cluster_dns: str) -> list[str]:
 
 
 def _rules(facts: Facts) -> corefile.Corefile:
-    """The default Corefile stands in for one that is hidden or broken."""
+    """Returns the cluster's Corefile; the default one where that is hidden or broken."""
     with suppress(Unknown, corefile.CorefileError):
         config_map = facts.get(CONFIG_MAPS, corefile.NAME, corefile.NAMESPACE)
         return corefile.parse(corefile.text_of(config_map, DEFAULT_DOMAIN))

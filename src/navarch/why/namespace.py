@@ -93,13 +93,13 @@ def _finalizers(subject: Subject) -> Iterator[Finding]:
         reason = f"{subject} is empty, but stays until a controller removes {finalizers[0]} from its spec.finalizers"
         failed = Finding("failed", reason, remedy, ["remove it by hand only if that controller is gone for good"])
         since = time_of(subject.obj["metadata"]["deletionTimestamp"])
-        yield mending.overdue(
+        yield generic.overdue(
             subject, f"{subject} is empty, and waits for its finalizer {finalizers[0]}", failed, since
         )
 
 
 def _own_finalizers(subject: Subject) -> Iterator[Finding]:
-    """Those of the metadata count last, when those of the spec are gone."""
+    """Finds the finalizers of the metadata, which count when those of the spec are gone."""
     if not subject.spec.get("finalizers"):
         yield from generic.deletion(subject)
 

@@ -39,7 +39,7 @@ def _ready(node: Subject) -> Iterator[Finding]:
 
 
 def _conditions(node: Subject) -> Iterator[Finding]:
-    """Every condition of a node but Ready names a problem."""
+    """Finds the conditions that are true: all but Ready and its like name a problem."""
     for condition in node.status.get("conditions") or ():
         kind, message = condition["type"], brief(condition.get("message") or condition.get("reason"))
         if condition["status"] != "True" or kind.endswith(("Ready", "Healthy", "IsVoter")):

@@ -8,7 +8,8 @@ from navarch.api.objects import controller_of
 from navarch.why.engine import Unknown
 from navarch.why.explain import served_at
 from navarch.why.explanation import first_cause
-from navarch.why.subject import Subject, is_custom
+from navarch.why.mending import is_custom
+from navarch.why.subject import Subject
 
 
 def well_owner(subject: Subject) -> str:
@@ -17,7 +18,7 @@ def well_owner(subject: Subject) -> str:
         return ""
     with suppress(Unknown):
         resource = served_at(subject.facts, owner["apiVersion"]).get(owner["kind"])
-        if not resource or not is_custom(resource):
+        if not resource or not is_custom(resource.group):
             return ""
         found = subject.facts.get(resource, owner["name"], subject.namespace if resource.namespaced else "")
         findings = subject.findings_of(resource, found) if found else ()

@@ -16,7 +16,7 @@ from navarch.why.engine import Fetch, Unknown
 from navarch.why.explain import Inquiry
 from navarch.why.explanation import Explanation
 from navarch.why.kinds import KINDS
-from navarch.why.subject import is_custom
+from navarch.why.mending import is_custom
 from navarch.why.words import counted, some
 
 MOST_OBJECTS = 5000
@@ -97,7 +97,7 @@ def _resources(fetch: Fetch, namespaced_only: bool) -> list[Resource]:
     found: dict[tuple[str, str], Resource] = {}
     for served in discover(fetch):
         resource = served.resource
-        if resource in KINDS or (is_custom(resource) and (resource.group, resource.plural) not in found):
+        if resource in KINDS or (is_custom(resource.group) and (resource.group, resource.plural) not in found):
             found[resource.group, resource.plural] = resource
     return [each for each in found.values() if each.namespaced or not namespaced_only]
 

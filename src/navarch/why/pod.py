@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
+from itertools import zip_longest
 from typing import Any
 
 from navarch.api.objects import condition_of, controller_of, created_at, is_deleting, is_ready, is_terminal, time_of
@@ -20,7 +21,7 @@ from navarch.why.subject import Checks, Subject, brief
 
 PREFIX = "/navarch/why/"
 MOST_ROWS = 40
-"""Of the table of nodes."""
+"""The table of nodes has so many rows."""
 SCHEDULER_SECONDS = 30
 """A scheduler that runs has tried a pod within this."""
 START_FAILURES = {
@@ -169,15 +170,10 @@ def _table(rows: Sequence[Sequence[Any]]) -> list[str]:
     if not rows:
         return ["there are no nodes"]
     cells = [[str(cell) for cell in row] for row in rows[:MOST_ROWS]]
-    widths = [max(len(row[i]) if i < len(row) else 0 for row in cells) for i in range(max(map(len, cells)))]
-    return (
-        ["as the nodes look to it now:"]
-        + [
-            "  " + "  ".join(cell.ljust(width) for cell, width in zip(row, widths, strict=False)).rstrip()
-            for row in cells
-        ]
-        + ([f"  and {len(rows) - MOST_ROWS} more"] if len(rows) > MOST_ROWS else [])
-    )
+    widths = [max(map(len, column)) for column in zip_longest(*cells, fillvalue="")]
+    lines = ["  " + "  ".join(map(str.ljust, row, widths)).rstrip() for row in cells]
+    more = [f"  and {len(rows) - MOST_ROWS} more"] if len(rows) > MOST_ROWS else []
+    return ["as the nodes look to it now:", *lines, *more]
 
 
 def _containers_of(pod: Subject) -> Iterator[Container]:

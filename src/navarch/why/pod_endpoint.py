@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import TYPE_CHECKING, Protocol
 
+from navarch.api.objects import controller_of
 from navarch.apiserver.negotiate import dump
 from navarch.apiserver.request import Request, Response
 from navarch.apiserver.server import ApiServer
@@ -60,9 +61,9 @@ def _answer(server: ApiServer, plane: ControlPlane, namespace: str, name: str) -
 
 
 def _owners(server: ApiServer, plane: ControlPlane, obj: Obj, namespace: str) -> Iterator[Obj]:
-    """Up the chain of controllers: what each has last decided, and why."""
+    """Yields what each controller above an object has last decided, and why."""
     for _ in range(4):
-        owner = next((o for o in obj["metadata"].get("ownerReferences") or () if o.get("controller")), None)
+        owner = controller_of(obj)
         if owner is None or owner["kind"] not in OWNERS:
             return
         controller, resource = OWNERS[owner["kind"]]

@@ -14,6 +14,7 @@ from navarch.netpol.policies import Direction, Rule
 from navarch.why import names
 from navarch.why.engine import Finding, Unknown
 from navarch.why.trace import Destination, Target, Trace
+from navarch.why.words import label_list
 
 GIVEN_LABELS = ("-hash", "/pod-name", "/pod-index", ZONE, REGION)
 """Ends of the labels that the cluster gives a pod, and that the next pod may not have."""
@@ -98,5 +99,5 @@ def _denied(trace: Trace, direction: Direction, rule: Rule, end: Destination, is
 def _pods_like(pod: Obj) -> str:
     if pod["spec"].get("hostNetwork"):
         return f"an ipBlock with the addresses of node {pod['spec'].get('nodeName')}"
-    labels = ",".join(f"{key}={value}" for key, value in labels_of(pod).items() if not key.endswith(GIVEN_LABELS))
+    labels = label_list({key: value for key, value in labels_of(pod).items() if not key.endswith(GIVEN_LABELS)})
     return f"pods {f'with {labels} ' if labels else ''}in namespace {key_of(pod).namespace}"

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
 
 from navarch.api.objects import controller_uid, uid_of
@@ -11,10 +12,26 @@ from navarch.ingress.gateway.references import GROUP, Ref
 from navarch.ingress.issuer import ISSUE, wanted
 from navarch.ingress.upstreams import upstream
 from navarch.machinery.types import Key, Obj, key_of
-from navarch.why import mending, tls_secret
+from navarch.why import generic, mending, tls_secret
 from navarch.why.engine import Finding, Unknown
 from navarch.why.subject import Subject, brief
-from navarch.why.words import some
+from navarch.why.words import nearest, some
+
+MOST_BACKENDS = 10
+
+
+def each_backend(
+    subject: Subject, references: Iterable[tuple[str, Obj]], judge: Callable[[Subject, str, Obj], Finding | None]
+) -> Iterator[Finding]:
+    """Judges the backends that differ. Each comes with its place in the subject."""
+    different: dict[str, tuple[str, Obj]] = {}
+    for place, reference in references:
+        different.setdefault(str(reference), (place, reference))
+    for place, reference in list(different.values())[:MOST_BACKENDS]:
+        if found := judge(subject, place, reference):
+            yield found
+    if len(different) > MOST_BACKENDS:
+        yield Finding("unknown", f"only the first {MOST_BACKENDS} backends are looked at")
 
 
 def proxy_trouble(subject: Subject, owner: Obj) -> Finding | None:
@@ -30,10 +47,10 @@ def proxy_trouble(subject: Subject, owner: Obj) -> Finding | None:
 
 
 def missing_service(subject: Subject, namespace: str, name: str, place: str) -> Finding:
-    """`place` is the field of the subject that has the name."""
+    """Explains a backend that does not exist. `place` is the field of the subject that has its name."""
     lacks = f"{subject} sends to Service {brief(name)}, which does not exist"
     with suppress(Unknown):
-        if like := mending.nearest(name, mending.names_of(subject.facts.list(SERVICES, namespace))):
+        if like := nearest(name, mending.names_of(subject.facts.list(SERVICES, namespace))):
             return Finding("failed", f"{lacks}: there is {like}", mending.put(subject.obj, place, like))
     with suppress(Unknown):
         for other in subject.facts.list(SERVICES, fieldSelector=f"metadata.name={name}")[:1]:
@@ -54,7 +71,7 @@ def wrong_port(subject: Subject, service: Obj, port: int | str, protocol: str, p
         return Finding("failed", f"{reason} no {protocol} port", mending.kubectl("edit", service))
     number = next((each for each in ports if each["targetPort"] == port), ports[0])["port"]
     remedy = mending.put(subject.obj, place, {"number": number} if subject.obj["kind"] == "Ingress" else number)
-    return Finding("failed", f"{reason} only {some([str(each['port']) for each in ports])}", remedy)
+    return Finding("failed", f"{reason} only {some([each['port'] for each in ports])}", remedy)
 
 
 def missing_secret(subject: Subject, namespace: str, name: str, place: str) -> Finding:
@@ -63,10 +80,10 @@ def missing_secret(subject: Subject, namespace: str, name: str, place: str) -> F
         return found
     if Key(namespace, name) in wanted(subject.obj):
         failed = Finding("failed", f"{lacks}, and has not been issued", subject.kubectl("describe"))
-        return mending.overdue(subject, f"{subject} waits for Secret {name} to be issued", failed)
+        return generic.overdue(subject, f"{subject} waits for Secret {name} to be issued", failed)
     with suppress(Unknown):
         others = subject.facts.list(SECRETS, namespace, fieldSelector="type=kubernetes.io/tls")
-        if like := mending.nearest(name, mending.names_of(others)):
+        if like := nearest(name, mending.names_of(others)):
             return Finding("failed", f"{lacks}: there is {like}", mending.put(subject.obj, place, like))
     issue = subject.kubectl("annotate", f"{ISSUE}=true")
     details = [f"or, with a class of Navarch's, have one issued: {issue}"] if namespace == subject.namespace else []

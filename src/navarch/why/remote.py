@@ -14,7 +14,7 @@ import orjson
 from navarch.client import kubeconfig
 from navarch.client.discovery import AGGREGATED, ROOTS
 from navarch.machinery.types import Obj
-from navarch.why.engine import Unknown, decoded
+from navarch.why.engine import NoRoom, Unknown, decoded
 
 SECONDS = 6.0
 MOST_FETCHES = 2000
@@ -49,7 +49,7 @@ class Remote:
 
     def _request(self, method: str, path: str, body: bytes | None = None) -> Any:
         if self._fetches <= 0:
-            raise Unknown("there is more to look at than one answer has room for")
+            raise NoRoom
         self._fetches -= 1
         accept = f"{AGGREGATED}, application/json" if path in ROOTS else "application/json, */*"
         headers = {**self._headers, "Accept": accept, **({"Content-Type": "application/json"} if body else {})}

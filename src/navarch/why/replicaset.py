@@ -21,8 +21,4 @@ def _replicas(subject: Subject) -> Iterator[Finding]:
     yield workloads.readiness(subject, subject.status.get("readyReplicas", 0), subject.spec.get("replicas", 1))
 
 
-def _pods(subject: Subject) -> Iterator[Finding]:
-    return workloads.failing(subject, workloads.active_pods(subject))
-
-
-CHECKS: Checks = {"creation": creation, "replicas": _replicas, "pods": _pods}
+CHECKS: Checks = {"creation": creation, "replicas": _replicas, "pods": workloads.failing_pods}

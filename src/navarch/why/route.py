@@ -17,12 +17,12 @@ from navarch.machinery.types import Obj, key_of
 from navarch.why import entrances, mending, service
 from navarch.why.engine import Finding, Unknown
 from navarch.why.explanation import first_cause
-from navarch.why.proxies import missing_grant, missing_service, wrong_port
+from navarch.why.proxies import each_backend, missing_grant, missing_service, wrong_port
 from navarch.why.subject import Checks, Subject, brief
-from navarch.why.words import some
+from navarch.why.words import nearest, nearest_or_only, some
 
 MOST = 8
-"""So many parents, backends and rivals are looked at."""
+"""So many parents and rivals are looked at."""
 PARENTS = ("Gateway", "ListenerSet")
 
 
@@ -71,7 +71,7 @@ def _parents(subject: Subject) -> Iterator[Finding]:
 
 def _no_parent(subject: Subject, parent: Ref, place: str) -> Finding:
     lacks, resource = f"{subject} names {parent}, which does not exist", RESOURCES[parent.kind]
-    if like := mending.nearest(parent.name, mending.names_of(subject.facts.list(resource, parent.namespace))):
+    if like := nearest(parent.name, mending.names_of(subject.facts.list(resource, parent.namespace))):
         return Finding("failed", f"{lacks}: there is {like}", mending.put(subject.obj, f"{place}/name", like))
     with suppress(Unknown):
         for other in subject.facts.list(resource, fieldSelector=f"metadata.name={parent.name}")[:1]:
@@ -87,18 +87,20 @@ def _not_attached(
     named = [each for each in sections if reference.get("sectionName") in (None, each.source.section)]
     if not named:
         names = [each.source.section for each in sections]
-        better = mending.meant(str(reference.get("sectionName")), names) or None
+        better = nearest_or_only(str(reference.get("sectionName")), names) or None
         reason = f"{subject} names listener {reference.get('sectionName')}, and {whose} has only {some(names)}"
         return Finding("failed", reason, mending.put(subject.obj, f"{place}/sectionName", better))
     if problem.reason == "NoMatchingParent":
-        ports = some([str(each.port) for each in named])
+        ports = some([each.port for each in named])
         reason = f"{subject} names port {reference.get('port')}, and {whose} listens only on {ports}"
         return Finding("failed", reason, mending.put(subject.obj, f"{place}/port", None))
     named = [each for each in named if reference.get("port") in (None, each.port)]
     if not (fitting := [each for each in named if kind in each.kinds]):
         kinds = some(list(dict.fromkeys(kind for each in named for kind in each.kinds))) or "no route"
         return Finding(
-            "failed", f"{subject} is of a kind that {whose} does not take there: it takes {kinds}", _edit(parent)
+            "failed",
+            f"{subject} is of a kind that {whose} does not take there: it takes {kinds}",
+            mending.kubectl("edit", parent),
         )
     if problem.reason == "NotAllowedByListeners":
         return _not_admitted(subject, parent, sections.index(fitting[0]), fitting[0])
@@ -106,11 +108,7 @@ def _not_attached(
         own, served = some(_route(subject).hostnames), [each.hostname for each in fitting]
         reason = f"{subject} is for {own}, and {whose} listens only for {some(served)}"
         return Finding("failed", reason, mending.put(subject.obj, "/spec/hostnames", served[:1]))
-    return Finding("failed", f"{subject} is refused: {brief(problem.message)}", _edit(subject.obj))
-
-
-def _edit(obj: Obj) -> str:
-    return mending.kubectl("edit", obj)
+    return Finding("failed", f"{subject} is refused: {brief(problem.message)}", subject.kubectl("edit"))
 
 
 def _not_admitted(subject: Subject, parent: Obj, index: int, section: Section) -> Finding:
@@ -121,7 +119,7 @@ def _not_admitted(subject: Subject, parent: Obj, index: int, section: Section) -
         path, wanted = f"/spec/listeners/{index}/allowedRoutes/namespaces", {"from": "Selector", "selector": selector}
         reason = f"{listener} takes routes only from its own namespace, and {subject} is in {subject.namespace}"
         return Finding("failed", reason, mending.put(parent, path, wanted))
-    selector, remedy = part(section.namespaces, "selector"), _edit(parent)
+    selector, remedy = part(section.namespaces, "selector"), mending.kubectl("edit", parent)
     labels = part(selector, "matchLabels")
     with suppress(ValueError):
         # Kubernetes' own labels do more than select: one of them lets a namespace have privileged pods.
@@ -138,12 +136,7 @@ def _backends(subject: Subject) -> Iterator[Finding]:
         for index, reference in enumerate(entries(each, "backendRefs"))
         if reference.get("weight") != 0
     ]
-    different = list({str(each): (place, each) for place, each in reversed(references)}.values())[::-1]
-    for place, reference in different[:MOST]:
-        if found := _backend(subject, place, reference):
-            yield found
-    if len(different) > MOST:
-        yield Finding("unknown", f"only the first {MOST} backends are looked at")
+    return each_backend(subject, references, _backend)
 
 
 def _backend(subject: Subject, place: str, reference: Obj) -> Finding | None:
@@ -170,12 +163,14 @@ def _rules(subject: Subject) -> Iterator[Finding]:
     route = _route(subject)
     if problem := route.dropped or route.unresolved:
         yield Finding(
-            "failed", f"{subject} is not served as it is written: {brief(problem.message)}", _edit(subject.obj)
+            "failed", f"{subject} is not served as it is written: {brief(problem.message)}", subject.kubectl("edit")
         )
     for index, rule in enumerate(entries(subject.obj, "spec", "rules")):
         redirects = any(each.get("type") == "RequestRedirect" for each in entries(rule, "filters"))
         if not redirects and not any(each.get("weight", 1) for each in entries(rule, "backendRefs")):
-            yield Finding("failed", f"rule {index} of {subject} has no backend that gets anything", _edit(subject.obj))
+            yield Finding(
+                "failed", f"rule {index} of {subject} has no backend that gets anything", subject.kubectl("edit")
+            )
 
 
 def _places(subject: Subject, obj: Obj, route: Route) -> set[Place]:
@@ -207,7 +202,7 @@ def _rivals(subject: Subject) -> Iterator[Finding]:
         if (lost or route.stream) and (shared := sorted(places & _places(subject, obj, rival))):
             (listener, host), what = shared[0], brief(some(lost)) or "the connections"
             reason = f"{subject} loses {what} of {host} on listener {listener.section} to the older {rival.ref}"
-            yield Finding("failed", reason, _edit(subject.obj))
+            yield Finding("failed", reason, subject.kubectl("edit"))
 
 
 def _gateways(subject: Subject) -> Iterator[Finding]:

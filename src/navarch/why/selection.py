@@ -6,15 +6,17 @@ from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
 
 from navarch.api.objects import is_active, is_terminal, labels_of, matches_labels
+from navarch.api.podspec.resources import is_sidecar
 from navarch.client.interface import Resource
 from navarch.client.resources import DAEMON_SETS, DEPLOYMENTS, PODS, SERVICES, STATEFUL_SETS
 from navarch.controllers.endpoints.backends import target_port
 from navarch.machinery.trees import get
 from navarch.machinery.types import Obj, key_of
 from navarch.why.engine import Finding, Unknown
-from navarch.why.mending import label_list, nearest, via
+from navarch.why.mending import via
 from navarch.why.operators import well_owner
 from navarch.why.subject import Subject
+from navarch.why.words import label_list, nearest
 
 MOST_PODS = 500
 """The labels of so many pods are compared with a selector."""
@@ -25,7 +27,7 @@ UNLIKE = 0.25
 
 
 def declared_ports(pod: Obj) -> list[Obj]:
-    sidecars = (each for each in pod["spec"].get("initContainers") or () if each.get("restartPolicy") == "Always")
+    sidecars = filter(is_sidecar, pod["spec"].get("initContainers") or ())
     return [port for each in (*pod["spec"]["containers"], *sidecars) for port in each.get("ports") or ()]
 
 
@@ -45,7 +47,7 @@ def idle(subject: Subject) -> Finding | None:
 
 
 def why_no_pod(subject: Subject, selected: Iterable[Obj]) -> Finding:
-    """`selected` are the pods that match, all of which have ended or are being deleted."""
+    """Explains a Service without active pods. `selected` are the pods that match, all of which have ended or are being deleted."""
     selector, namespace = subject.spec["selector"], subject.namespace
     wanted = label_list(selector)
     with suppress(Unknown):

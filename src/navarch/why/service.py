@@ -14,14 +14,14 @@ from navarch.controllers.endpoints.backends import target_port
 from navarch.machinery.names import parse_ip
 from navarch.machinery.trees import get
 from navarch.machinery.types import Obj, key_of
-from navarch.why import mending, names
-from navarch.why.connection import sockets_of
+from navarch.why import generic, mending, names
 from navarch.why.engine import Finding, Unknown
 from navarch.why.explanation import first_cause
-from navarch.why.mending import label_list, via
+from navarch.why.mending import via
 from navarch.why.selection import declared_ports, idle, why_no_pod
+from navarch.why.sockets import sockets_of
 from navarch.why.subject import Checks, Subject, brief
-from navarch.why.words import some
+from navarch.why.words import label_list, nearest_or_only, some
 
 IN_CLUSTER = re.compile(r"(?P<name>[^.]+)(\.(?P<namespace>[^.]+)(\.svc(\.(?P<domain>.+))?)?)?")
 OWN_SLICES = {"endpointslice.kubernetes.io/managed-by": "endpointslice-controller.k8s.io"}
@@ -180,7 +180,7 @@ def _unknown_name(subject: Subject, index: int, pod: Obj) -> Finding:
         if each["protocol"] == port["protocol"]
     }
     reason = f"{_sends(subject, index)}, but no container of its pods has a port of that name"
-    better = mending.meant(port["targetPort"], list(targets))
+    better = nearest_or_only(port["targetPort"], list(targets))
     remedy = _retarget(subject, index, targets[better]) if better else "set targetPort to the number of the port"
     return Finding("failed", reason, remedy, [f"they have {some(list(targets))}"] if targets else [])
 
@@ -198,7 +198,7 @@ def listening(subject: Subject, index: int, pod: Obj, sockets: Sequence[Obj]) ->
     if not (others := sorted({each["port"] for each in reachable})):
         reason = f"{_sends(subject, index)}, but pod {name} listens on no such port"
         return Finding("failed", reason, mending.kubectl("logs", pod))
-    reason = f"{_sends(subject, index)}, but pod {name} listens on {some([str(each) for each in others])}"
+    reason = f"{_sends(subject, index)}, but pod {name} listens on {some(others)}"
     return Finding("failed", reason, _retarget(subject, index, others[0]))
 
 
@@ -213,7 +213,7 @@ def _declared(subject: Subject, index: int, pods: Sequence[Obj]) -> Finding:
     if same := [protocol for number, protocol in spare if number == ports[index]["targetPort"]]:
         return _other_protocol(subject, index, same[0])
     if numbers := [number for number, protocol in spare if protocol == ports[index]["protocol"]]:
-        reason = f"{_sends(subject, index)}, but its pods declare {some([str(each) for each in numbers])}"
+        reason = f"{_sends(subject, index)}, but its pods declare {some(numbers)}"
         details = ["a container may listen on a port that it does not declare; its sockets cannot be seen from here"]
         return Finding("failed", reason, _retarget(subject, index, numbers[0]), details)
     return Finding("ok", _sends(subject, index), details=["its pods do not declare that port, and need not"])
@@ -264,7 +264,7 @@ def _without_selector(subject: Subject, has_ready: bool) -> Finding | None:
     return None
 
 
-def addresses_of(obj: Obj) -> list[str]:
+def addresses_of(obj: Obj | None) -> list[str]:
     """Returns the addresses of a Service's or an Ingress's load balancer."""
     given: Sequence[Obj] = get(obj, "status", "loadBalancer", "ingress", default=())
     return [each.get("ip") or each.get("hostname", "") for each in given]
@@ -293,7 +293,7 @@ def _load_balancer(subject: Subject) -> Iterator[Finding]:
         remedy = mending.merge(subject.obj, {"spec": {"type": "NodePort"}})
         details = ["as a NodePort it is reached at the addresses of the nodes"]
         failed = Finding("failed", f"{lacks}: no controller has answered", remedy, details)
-    yield mending.overdue(subject, f"{subject} waits for the address of its load balancer", failed)
+    yield generic.overdue(subject, f"{subject} waits for the address of its load balancer", failed)
 
 
 CHECKS: Checks = {

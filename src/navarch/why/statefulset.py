@@ -41,13 +41,14 @@ def _is_outdated(subject: Subject, pod: Obj) -> bool:
 
 
 def _pods(subject: Subject) -> Iterator[Finding]:
-    """A pod that never got ready is not replaced when the template is mended, if pods are managed in order."""
+    """Looks into the pods. Where they are managed in order, one that is not ready holds up a mended template."""
     pods = workloads.owned(subject)
     if not (found := subject.follow_pods(pods)):
         return
     in_order = subject.spec.get("podManagementPolicy") != "Parallel" and not _kept_back(subject)
-    for pod in pods if found.result == "failed" and in_order else ():
-        if _is_outdated(subject, pod) and not is_ready(pod) and subject.follow_pods([pod]) == found:
+    for pod in pods:
+        holds_up = in_order and found.result == "failed" and _is_outdated(subject, pod) and not is_ready(pod)
+        if holds_up and subject.follow_pods([pod]) == found:
             name = key_of(pod).name
             said = f"{subject} does not roll out its new template while pod {name}, of an earlier one, is not ready"
             yield Finding("failed", said, f"kubectl delete pod/{name} -n {subject.namespace}")

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import shlex
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 
@@ -13,6 +12,7 @@ from navarch.client.interface import Resource
 from navarch.client.resources import EVENTS, PODS
 from navarch.machinery.trees import get
 from navarch.machinery.types import Obj, key_of
+from navarch.why import mending
 from navarch.why.engine import Facts, Finding
 from navarch.why.explanation import first_cause
 
@@ -54,10 +54,8 @@ class Subject:
         return f"{self.obj['kind']} {self.name}"
 
     def kubectl(self, verb: str, more: str = "") -> str:
-        """Returns a command for the object: `kubectl describe deployment/web -n shop`."""
-        where = f" -n {self.namespace}" if self.namespace else ""
-        kind = self.obj["kind"].lower() + (f".{self.resource.group}" if is_custom(self.resource) else "")
-        return f"kubectl {verb} {kind}/{shlex.quote(self.name)}{where} {more}".rstrip()
+        """Returns a command for the object."""
+        return mending.kubectl(verb, self.obj, more)
 
     def follow(self, resource: Resource, obj: Obj) -> Finding | None:
         """Returns the first cause of another object, to be yielded as it is; None where that is well."""
@@ -76,11 +74,6 @@ class Subject:
 
 
 Checks = Mapping[str, Callable[[Subject], Iterable[Finding]]]
-
-
-def is_custom(resource: Resource) -> bool:
-    """Whether a kind is not Kubernetes' own. Others may have its name: many operators have a Cluster, and Knative a Service."""
-    return "." in resource.group and not resource.group.endswith(".k8s.io")
 
 
 def _restarts(pod: Obj) -> bool:

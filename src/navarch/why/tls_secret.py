@@ -13,6 +13,7 @@ from navarch.ingress.gateway.fields import entries
 from navarch.ingress.issuer import ISSUED
 from navarch.machinery.clock import rfc3339
 from navarch.machinery.key_pairs import key_pair_problem
+from navarch.machinery.trees import get
 from navarch.machinery.types import Obj, key_of
 from navarch.why import mending
 from navarch.why.engine import Finding, Unknown
@@ -100,9 +101,7 @@ def being_made(subject: Subject, namespace: str, name: str) -> Finding | None:
     """Returns the cause of the cert-manager Certificate that should make a Secret, if there is one."""
     with suppress(Unknown):
         for each in subject.facts.list(CERT_MANAGER_CERTIFICATES, namespace):
-            if each.get("spec", {}).get("secretName") == name and (
-                found := subject.follow(CERT_MANAGER_CERTIFICATES, each)
-            ):
+            if get(each, "spec", "secretName") == name and (found := subject.follow(CERT_MANAGER_CERTIFICATES, each)):
                 return mending.via(found, f"Certificate {key_of(each).name} is to fill Secret {name}")
     return None
 

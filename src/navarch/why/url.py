@@ -17,7 +17,9 @@ from navarch.machinery.types import Obj, key_of
 from navarch.why import connection, engine, entrances
 from navarch.why.engine import Facts, Fetch, Finding
 from navarch.why.entrances import Entrance, OnAlb, describe, named
+from navarch.why.service import addresses_of
 from navarch.why.trace import DEFAULT_PORTS, Target, Trace
+from navarch.why.words import label_list, some
 
 MAX_DETAILS = 5
 
@@ -91,7 +93,7 @@ class Visit:
     def ways(self) -> list[Way]:
         """The best comes first. Where the URL has an entrance's address, only that one is meant."""
         every = [each for each in self._found if isinstance(each, Entrance)]
-        dialled = [each for each in every if self.question.server_name in _addresses(self.service_of(each))]
+        dialled = [each for each in every if self.question.server_name in addresses_of(self.service_of(each))]
         ways = [way for each in dialled or every for way in _ways(each, self.question)]
         return sorted(ways, key=lambda way: (bool(way.host), specificity(way.host or ""), bool(way.rule)), reverse=True)
 
@@ -105,7 +107,7 @@ class Visit:
     @property
     def plain_services(self) -> list[Obj]:
         """Returns the Services that have the URL's address, unless an entrance's proxy is there."""
-        dialled = [each for each in self.caches[SERVICES].list() if self.question.server_name in _addresses(each)]
+        dialled = [each for each in self.caches[SERVICES].list() if self.question.server_name in addresses_of(each)]
         proxies = [self.service_of(each) for each in self._found if isinstance(each, Entrance)] if dialled else []
         return [] if any(each in proxies for each in dialled) else dialled
 
@@ -122,8 +124,7 @@ class Visit:
         service = self.service_of(self.ways[0].entrance)
         if not service or not service["spec"].get("selector"):
             return ()
-        selector = ",".join(f"{key}={value}" for key, value in service["spec"]["selector"].items())
-        pods = self.facts.list(PODS, key_of(service).namespace, labelSelector=selector)
+        pods = self.facts.list(PODS, key_of(service).namespace, labelSelector=label_list(service["spec"]["selector"]))
         return sorted(pods, key=is_ready, reverse=True)
 
     @property
@@ -152,11 +153,6 @@ def _if_followed(check: Callable[[Visit], Iterable[Finding]], visit: Visit) -> I
     return check(visit) if visit.is_followed else ()
 
 
-def _addresses(service: Obj | None) -> list[str]:
-    given: Sequence[Obj] = get(service or {}, "status", "loadBalancer", "ingress", default=())
-    return [each.get("ip") or each.get("hostname", "") for each in given]
-
-
 def _failed(visit: Visit, reason: str, remedy: str) -> Finding:
     """Adds what was meant for this host and is left out, which is the likely cause."""
     causes = visit.problems
@@ -172,7 +168,7 @@ def _service(visit: Visit) -> Iterator[Finding]:
     meant = [(each, port) for each, port in ports if (port["port"], port["protocol"]) == (number, "TCP")]
     if not meant:
         there = [f"{port['port']}/{port['protocol']}" for _, port in ports]
-        remedy = f"use {connection.some(there)}, or add it to spec.ports"
+        remedy = f"use {some(there)}, or add it to spec.ports"
         yield Finding("failed", f"Service {key_of(dialled[0])} has no port {number}/TCP", remedy)
         return
     service, port = meant[0]
@@ -185,7 +181,7 @@ def _service(visit: Visit) -> Iterator[Finding]:
     yield from _endpoints(trace)
     if trace.endpoints:
         ranges = service["spec"].get("loadBalancerSourceRanges")
-        details = [f"it lets in only {connection.some(ranges)}"] if ranges else []
+        details = [f"it lets in only {some(ranges)}"] if ranges else []
         yield Finding("unknown", "the load balancer itself and network policies are not looked at", "", details)
     visit.is_followed = False
 
@@ -259,7 +255,7 @@ def _proxy(visit: Visit) -> Iterator[Finding]:
         yield Finding(
             "failed", f"no pod of the proxy {key_of(service)} is ready", connection.ask_why(pod), _unready(visit)
         )
-    elif addresses := _addresses(service):
+    elif addresses := addresses_of(service):
         yield Finding("ok", f"pod {key_of(pod)} is ready, behind {', '.join(addresses)}", details=_unready(visit))
     else:
         yield Finding(
@@ -287,7 +283,7 @@ def _as_connection(check: Callable[[Trace], Iterable[Finding]], visit: Visit) ->
 
 def _endpoints(trace: Trace) -> Iterator[Finding]:
     if trace.endpoints:
-        yield Finding("ok", connection.some([f"{end} port {end.port}" for end in trace.destinations]))
+        yield Finding("ok", some([f"{end} port {end.port}" for end in trace.destinations]))
     elif trace.service:
         reason, remedy = connection.why_no_endpoint(trace, trace.service)
         yield Finding("failed", f"Service {key_of(trace.service)}: {reason}", remedy)

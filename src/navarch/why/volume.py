@@ -57,7 +57,7 @@ def _released(subject: Subject) -> Finding:
     waiting = f"{subject} has lost its claim, and waits to be cleaned up" + (f" by {brief(driver)}" if driver else "")
     details = ["that leaves the data where it is"]
     failed = Finding("failed", f"{waiting}, which does not happen", subject.kubectl("delete"), details)
-    return mending.overdue(subject, waiting, failed, time_of(subject.status.get("lastPhaseTransitionTime")))
+    return generic.overdue(subject, waiting, failed, time_of(subject.status.get("lastPhaseTransitionTime")))
 
 
 def _nodes(subject: Subject) -> Iterator[Finding]:

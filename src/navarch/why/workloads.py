@@ -8,6 +8,7 @@ from navarch.api.objects import controller_uid, is_active, uid_of
 from navarch.client.interface import Resource
 from navarch.client.resources import PODS
 from navarch.machinery.patterns import compiled
+from navarch.machinery.selectors import from_label_selector
 from navarch.machinery.types import Obj
 from navarch.why.engine import Finding, Unknown
 from navarch.why.subject import Subject, brief
@@ -93,17 +94,9 @@ def newest(objects: Sequence[Obj]) -> str:
     return max((each["metadata"]["creationTimestamp"] for each in objects), default="")
 
 
-def selector_text(selector: Obj) -> str:
-    """Writes a LabelSelector as a query has it."""
-    parts = [f"{key}={value}" for key, value in (selector.get("matchLabels") or {}).items()]
-    for each in selector.get("matchExpressions") or ():
-        forms = {"In": "{} in ({})", "NotIn": "{} notin ({})", "Exists": "{}", "DoesNotExist": "!{}"}
-        parts.append(forms[each["operator"]].format(each["key"], ",".join(each.get("values") or ())))
-    return ",".join(parts)
-
-
 def selected(subject: Subject, resource: Resource = PODS) -> Sequence[Obj]:
-    selector = selector_text(subject.spec.get("selector") or {})
+    """Returns the objects that the subject's selector matches."""
+    selector = str(from_label_selector(subject.spec.get("selector") or {}))
     return subject.facts.list(resource, subject.namespace, labelSelector=selector, limit=str(MOST_LISTED))
 
 
@@ -120,6 +113,11 @@ def failing(subject: Subject, pods: Sequence[Obj]) -> Iterator[Finding]:
     """Yields the first cause among pods, if there is one."""
     if found := subject.follow_pods(pods):
         yield found
+
+
+def failing_pods(subject: Subject) -> Iterator[Finding]:
+    """Yields the first cause among the subject's own pods."""
+    return failing(subject, active_pods(subject))
 
 
 def _can_see_pods(subject: Subject) -> bool:

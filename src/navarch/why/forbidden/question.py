@@ -110,7 +110,7 @@ def other_refusal(message: str, namespace: str) -> Finding | None:
 
 
 def from_words(user: User, verb: str, what: str, namespace: str, fetch: Fetch) -> Attributes:
-    """`what` is a path, or RESOURCE[/NAME][/SUBRESOURCE]. Raises NotFound and Unknown."""
+    """Reads a question as it is typed. `what` is a path, or RESOURCE[/NAME][/SUBRESOURCE]. Raises NotFound and Unknown."""
     if what.startswith("/"):
         return Attributes(user, verb.lower(), False, what)
     verb, subresource = COMMANDS.get(verb.lower(), (verb.lower(), ""))

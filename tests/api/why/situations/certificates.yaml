@@ -37,7 +37,7 @@
 - {name: no issuer, steps: [*issuing], ask: certificate/shop, cause: "Certificate shop names Issuer acme, which does not exist.", remedy: kubectl get issuers*}
 - {name: a ClusterIssuer was meant, steps: [custom: [ClusterIssuer/acme, *ready], certificate: tls, *done], ask: certificate/shop, mends: true, cause: "*there is ClusterIssuer acme.", remedy: "*"}
 - {name: a typo in the issuer, steps: [custom: [Issuer/acme2, *ready], certificate: tls, *done], ask: certificate/shop, mends: true, cause: "*there is Issuer acme2.", remedy: "*"}
-- {name: an issuer that is not ready, steps: [custom: [Issuer/acme, {status: {conditions: [{type: Ready, status: "False", message: invalid email}]}}], *issuing], ask: certificate/shop, cause: "*is not ready: invalid email.", remedy: kubectl describe issuer/acme*}
+- {name: an issuer that is not ready, steps: [custom: [Issuer/acme, {status: {conditions: [{type: Ready, status: "False", message: invalid email}]}}], *issuing], ask: certificate/shop, cause: "*is not ready: invalid email.", remedy: kubectl describe issuer.cert-manager.io/acme*}
 - {name: cert-manager does not run, steps: [*issuer, custom: [Certificate/shop, {spec: *spec}]], ask: certificate/shop, later: 60, cause: "*has not looked at Certificate shop.", remedy: "*"}
 - {name: a Certificate that is being issued, steps: [*issuer, *issuing], ask: certificate/shop, result: waiting, cause: "*is being issued*", remedy: "*"}
 - {name: a denied CertificateRequest, steps: [*issuer, *issuing, custom: [CertificateRequest/shop-1, {status: {conditions: [{type: Denied, status: "True", message: by policy}]}}, certificate/shop]], ask: certificate/shop, cause: "*was denied: by policy.", remedy: "*"}
