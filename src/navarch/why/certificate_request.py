@@ -29,7 +29,8 @@ def _request(subject: Subject) -> Iterator[Finding]:
     elif signer in SIGNERS and (problem := judged(subject.obj).problem):
         yield Finding("failed", f"the signer {signer} will refuse {subject}: {brief(problem)}", ANEW)
     elif not approved:
-        remedy = f"kubectl certificate approve {shlex.quote(subject.name)}"
+        name = f"csr/{subject.name}" if subject.name.startswith("-") else subject.name  # else it would be an option
+        remedy = f"kubectl certificate approve {shlex.quote(name)}"
         yield Finding("failed", f"nobody has approved {subject}", remedy, [_asks_for(subject)])
     else:
         like = nearest(signer, list(SIGNERS)) if signer not in SIGNERS else ""

@@ -7,7 +7,7 @@ from contextlib import suppress
 from typing import NamedTuple
 from urllib.parse import quote, urlencode
 
-from navarch.api.objects import controller_of, labels_of, time_of
+from navarch.api.objects import controller_of, is_terminal, labels_of, time_of
 from navarch.client.resources import CONFIG_MAPS, PODS, SECRETS
 from navarch.machinery.patterns import compiled
 from navarch.machinery.tables import duration
@@ -104,6 +104,8 @@ def explain(container: Container) -> Finding | None:
     """Returns how a container is; None where it only waits for its turn."""
     state, last = container.status.get("state") or {}, get(container.status, "lastState", "terminated")
     if (ended := state.get("terminated")) is not None:
+        if container.init and container.restarts and is_terminal(container.pod.obj):  # a sidecar, however it took that
+            return Finding("ok", f"{container} was stopped with its pod")
         if ended.get("exitCode") == 0 and not (container.restarts and container.pod.status.get("phase") != "Succeeded"):
             return Finding("ok", f"{container} has done its work")
         return _ended(container, ended, previous=False)

@@ -21,7 +21,7 @@ API_VERSION = re.compile(r"([a-z0-9][a-z0-9.-]*/)?[a-z0-9][a-z0-9-]*")
 
 def explain(question: Question, fetch: Fetch, now: float | None = None) -> Explanation:
     """Raises NotFound, and Unknown where the object itself cannot be read."""
-    inquiry = Inquiry(fetch, time.time() if now is None else now)
+    inquiry = Inquiry(Facts(), fetch, time.time() if now is None else now)
     resource, obj = engine.settle(lambda: _find(inquiry.facts, question), inquiry.facts, fetch)
     return Explanation(f"{obj['kind']} {key_of(obj)}", inquiry.findings_of(resource, obj, asked=True))
 
@@ -63,8 +63,8 @@ def _consistent(findings: Sequence[Finding]) -> Sequence[Finding]:
 class Inquiry:
     """Runs the checks of objects on the same facts, once for each object."""
 
-    def __init__(self, fetch: Fetch, now: float) -> None:
-        self.facts = Facts()
+    def __init__(self, facts: Facts, fetch: Fetch, now: float) -> None:
+        self.facts = facts
         self._fetch, self._now = fetch, now
         self._found: dict[tuple[Resource, Key], Sequence[Finding]] = {}
         self._steps = 0

@@ -2,21 +2,22 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
-from functools import partial
+from collections import defaultdict
+from collections.abc import Iterator, Mapping, Sequence
 from typing import NamedTuple
 
-from navarch.api.objects import controller_uid, is_terminal, uid_of
+from navarch.api.objects import controller_uid, is_deleting, is_terminal, labels_of, uid_of
 from navarch.client.interface import Resource
-from navarch.client.resources import PODS, SECRETS
+from navarch.client.resources import JOBS, NODES, PODS, REPLICA_SETS, SECRETS
+from navarch.machinery.selectors import parse_label_selector
 from navarch.machinery.types import Obj, key_of
-from navarch.why import engine
 from navarch.why.asking import discover
-from navarch.why.engine import Fetch, Unknown
+from navarch.why.engine import Facts, Fetch, Unknown, read_list
 from navarch.why.explain import Inquiry
 from navarch.why.explanation import Explanation
 from navarch.why.kinds import KINDS
 from navarch.why.mending import is_custom
+from navarch.why.subject import runs_well
 from navarch.why.words import counted, some
 
 MOST_OBJECTS = 5000
@@ -56,41 +57,69 @@ class Overview(NamedTuple):
             yield f"Not seen: {some(self.unseen)}."
 
 
+class _Lists(Facts):
+    """Facts that select by labels from the whole lists that they have, which saves two requests for each workload."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        self._whole: set[tuple[Resource, str]] = set()
+        self._labelled = defaultdict[tuple[Resource, str, str, str], list[Obj]](list)
+
+    def keep(self, resource: Resource, namespace: str, objects: Sequence[Obj]) -> None:
+        """Takes all the objects of a namespace, or of the cluster."""
+        self._whole.add((resource, namespace))
+        for obj in objects:
+            for key, value in labels_of(obj).items():
+                self._labelled[resource, key_of(obj).namespace, key, value].append(obj)
+
+    def list(self, resource: Resource, namespace: str = "", **query: str) -> Sequence[Obj]:
+        if namespace and self._whole & {(resource, namespace), (resource, "")} and "fieldSelector" not in query:
+            selector = parse_label_selector(query.get("labelSelector", ""))
+            if labelled := [self._labelled[resource, namespace, *label] for label in selector.exact().items()]:
+                return [each for each in min(labelled, key=len) if selector.matches(labels_of(each))]
+        return super().list(resource, namespace, **query)
+
+
 def survey(namespace: str, fetch: Fetch, now: float) -> Overview:
     """Looks at all kinds that have checks, and at custom resources; without a namespace, everywhere. Raises Unknown."""
-    inquiry, unseen = Inquiry(fetch, now), dict[str, None]()
-    listed: dict[str, tuple[Resource, Obj]] = {}
-    for resource in _resources(fetch, bool(namespace)):
-        query = {"limit": str(MOST_OBJECTS)} | (
-            {"fieldSelector": "type=kubernetes.io/tls"} if resource == SECRETS else {}
-        )
-        try:
-            items = engine.settle(partial(inquiry.facts.list, resource, namespace, **query), inquiry.facts, fetch)
-        except Unknown:
-            unseen[resource.plural] = None
+    facts, unseen = _Lists(), list[str]()
+    listed = {uid_of(obj): (resource, obj) for resource, obj in _objects(namespace, facts, fetch, unseen)}
+    owners = {uid: _owners(uid, listed) for uid in listed}
+    inquiry, unwell, troubles = Inquiry(facts, fetch, now), set[str](), dict[tuple[str, str], Trouble]()
+    for uid in sorted(listed, key=lambda uid: len(owners[uid])):
+        resource, obj = listed[uid]
+        if _says_nothing(resource, obj, bool(owners[uid])) or any(
+            _speaks_for(listed[owner][0], resource) for owner in owners[uid] if owner in unwell
+        ):
             continue
-        listed |= {uid_of(each): (resource, each) for each in items}
-        if len(items) >= MOST_OBJECTS:
-            unseen[f"{resource.plural} after the first {MOST_OBJECTS}"] = None
-    troubles: dict[tuple[str, str], Trouble] = {}
-    for family in _families(listed):
-        told = False
-        for resource, obj in family:
-            if told and resource not in KINDS:
-                continue
-            name = f"{obj['kind'].lower()}/{key_of(obj).name}"
-            name += f" in {key_of(obj).namespace}" if resource.namespaced and not namespace else ""
-            found = Explanation(name, inquiry.findings_of(resource, obj))
-            if not found.well:
-                trouble = Trouble(found.result, found.cause, found.remedy, [])
-                troubles.setdefault((found.cause, found.remedy), trouble).objects.append(name)
-                if resource in KINDS:
-                    break
-                told = True  # a custom resource only says that it is not well, and what it owns may say why
-            elif any(each.result == "unknown" for each in found.findings):
-                unseen[f"all about {name}"] = None
+        name = f"{obj['kind'].lower()}/{key_of(obj).name}"
+        name += f" in {key_of(obj).namespace}" if resource.namespaced and not namespace else ""
+        found = Explanation(name, inquiry.findings_of(resource, obj))
+        if not found.well:
+            unwell.add(uid)
+            trouble = Trouble(found.result, found.cause, found.remedy, [])
+            troubles.setdefault((found.cause, found.remedy), trouble).objects.append(name)
+        elif any(each.result == "unknown" for each in found.findings):
+            unseen.append(f"all about {name}")
     where = f"in namespace {namespace}" if namespace else "in the cluster"
-    return Overview(where, len(listed), sorted(troubles.values(), key=lambda each: each.result), list(unseen))
+    failed_first = sorted(troubles.values(), key=lambda each: each.result != "failed")
+    return Overview(where, len(listed), failed_first, list(dict.fromkeys(unseen)))
+
+
+def _objects(namespace: str, facts: _Lists, fetch: Fetch, unseen: list[str]) -> Iterator[tuple[Resource, Obj]]:
+    """Yields what is to be looked at, and adds to `unseen` what cannot be."""
+    for resource in _resources(fetch, bool(namespace)):
+        only = {"fieldSelector": "type=kubernetes.io/tls"} if resource == SECRETS else {}
+        try:
+            objects = read_list(fetch, resource, namespace, limit=str(MOST_OBJECTS), **only)
+        except Unknown:
+            unseen.append(resource.plural)
+            continue
+        if len(objects) >= MOST_OBJECTS:
+            unseen.append(f"{resource.plural} after the first {MOST_OBJECTS}")
+        elif not only:
+            facts.keep(resource, namespace, objects)
+        yield from ((resource, each) for each in objects if uid_of(each))  # else an extension server has made it up
 
 
 def _resources(fetch: Fetch, namespaced_only: bool) -> list[Resource]:
@@ -102,17 +131,23 @@ def _resources(fetch: Fetch, namespaced_only: bool) -> list[Resource]:
     return [each for each in found.values() if each.namespaced or not namespaced_only]
 
 
-def _families(listed: dict[str, tuple[Resource, Obj]]) -> list[list[tuple[Resource, Obj]]]:
-    """Groups objects by their topmost owner, which comes first and speaks for them.
+def _owners(uid: str, listed: Mapping[str, tuple[Resource, Obj]]) -> list[str]:
+    """Returns the uids of an object's controller, of that one's controller, and so on."""
+    found: list[str] = []
+    while len(found) < MOST_OWNERS and (uid := controller_uid(listed[uid][1])) in listed:
+        found.append(uid)
+    return found
 
-    Old ReplicaSets, old Jobs and pods that have ended are their owner's history, and are left out."""
-    families: dict[str, list[tuple[Resource, Obj]]] = {}
-    for uid, (resource, obj) in listed.items():
-        top = uid
-        for _ in range(MOST_OWNERS):
-            top = owner if (owner := controller_uid(listed[top][1])) in listed else top
-        family = families.setdefault(top, [listed[top]])
-        history = is_terminal(obj) if resource == PODS else resource.plural in ("replicasets", "jobs")
-        if top != uid and not history:
-            family.append((resource, obj))
-    return list(families.values())
+
+def _says_nothing(resource: Resource, obj: Obj, owned: bool) -> bool:
+    """Whether an object is a pod that runs well, or only its owner's history: a pod that has ended, a ReplicaSet or a Job."""
+    if resource == PODS:
+        return owned if is_terminal(obj) else runs_well(obj) and not is_deleting(obj)
+    return owned and resource in (REPLICA_SETS, JOBS)
+
+
+def _speaks_for(owner: Resource, owned: Resource) -> bool:
+    """Whether the cause of an owner that is not well stands for what it owns.
+
+    A custom resource only says that it is not well, and what it owns may say why. A node does not look at its static pods."""
+    return owner != NODES if owner in KINDS else owned not in KINDS

@@ -10,6 +10,7 @@ from typing import Any
 
 from navarch.api.objects import condition_of, controller_of, created_at, is_deleting, is_ready, is_terminal, time_of
 from navarch.client.resources import NODES, PERSISTENT_VOLUME_CLAIMS
+from navarch.controllers.volume_protection import claims_of
 from navarch.machinery.patterns import compiled
 from navarch.machinery.trees import get
 from navarch.machinery.types import Obj
@@ -89,14 +90,15 @@ def _end(pod: Subject) -> Iterator[Finding]:
 
 
 def _claims(pod: Subject) -> Iterator[Finding]:
-    for volume in pod.spec.get("volumes") or () if pod.status.get("phase") == "Pending" else ():
-        if not (name := get(volume, "persistentVolumeClaim", "claimName")):
-            continue
+    if pod.status.get("phase") != "Pending":
+        return
+    named = {get(volume, "persistentVolumeClaim", "claimName") for volume in pod.spec.get("volumes") or ()}
+    for name in sorted(claims_of(pod.obj)):
         claim = pod.facts.get(PERSISTENT_VOLUME_CLAIMS, name, pod.namespace)
-        if claim is None:
+        if claim is None and name in named:  # that of an ephemeral volume is yet to be made
             said = f"pod {pod.name} cannot start: there is no claim {name} in namespace {pod.namespace}"
             yield Finding("failed", said, f"kubectl get pvc -n {pod.namespace}  # make it, or correct claimName")
-        elif get(claim, "status", "phase") != "Bound":
+        elif claim and get(claim, "status", "phase") != "Bound":
             found = pod.follow(PERSISTENT_VOLUME_CLAIMS, claim)
             if found and found.result == "failed":
                 yield via(found, f"pod {pod.name} needs claim {name}")

@@ -18,9 +18,13 @@ from navarch.why.engine import NoRoom, Unknown, decoded
 
 SECONDS = 6.0
 MOST_FETCHES = 2000
+MOST_SILENCES = 2
+"""After so many requests in a row without an answer, the server is not asked again."""
 
 
 class Remote:
+    """The server of a kubeconfig's context."""
+
     def __init__(self, access: Obj, path: Path) -> None:
         """`access` is a kubeconfig with one context, from the file at `path`. Raises ValueError and OSError."""
         cluster: Obj = access["clusters"][0]["cluster"]
@@ -31,6 +35,7 @@ class Remote:
             raise ValueError("it names no server")
         self._root, self._fetches = url.path.rstrip("/"), MOST_FETCHES
         self._headers = {"User-Agent": "navarch", **kubeconfig.impersonation(user)}
+        self._silences: list[Unknown] = []
         if token := user.get("token") or (user.get("tokenFile") and (path.parent / user["tokenFile"]).read_text()):
             self._headers["Authorization"] = f"Bearer {token.strip()}"
         self._connection = (
@@ -50,16 +55,21 @@ class Remote:
     def _request(self, method: str, path: str, body: bytes | None = None) -> Any:
         if self._fetches <= 0:
             raise NoRoom
+        if len(self._silences) >= MOST_SILENCES:
+            raise self._silences[-1]
         self._fetches -= 1
         accept = f"{AGGREGATED}, application/json" if path in ROOTS else "application/json, */*"
         headers = {**self._headers, "Accept": accept, **({"Content-Type": "application/json"} if body else {})}
         try:
             self._connection.request(method, self._root + path, body, headers)
             answer = self._connection.getresponse()
-            return decoded(answer.status, answer.getheader("Content-Type", ""), answer.read())
+            content = answer.read()
         except (OSError, http.client.HTTPException) as error:
             self._connection.close()
-            raise Unknown(f"the API server does not answer ({error}); try: navarch status") from None
+            self._silences.append(Unknown(f"the API server does not answer ({error}); try: navarch status"))
+            raise self._silences[-1] from None
+        self._silences.clear()
+        return decoded(answer.status, answer.getheader("Content-Type", ""), content)
 
     def close(self) -> None:
         self._connection.close()

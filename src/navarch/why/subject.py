@@ -63,7 +63,7 @@ class Subject:
 
     def follow_pods(self, pods: Iterable[Obj]) -> Finding | None:
         """Returns the first cause among pods that are not ready, or restart. The same pods give the same cause, whoever asks."""
-        unready = sorted((pod for pod in pods if not is_ready(pod) or _restarts(pod)), key=_most_telling)
+        unready = sorted((pod for pod in pods if not runs_well(pod)), key=_most_telling)
         return first_cause(found for pod in unready[:MOST_PODS] if (found := self.follow(PODS, pod)))
 
     def warnings(self) -> list[Obj]:
@@ -76,16 +76,18 @@ class Subject:
 Checks = Mapping[str, Callable[[Subject], Iterable[Finding]]]
 
 
-def _restarts(pod: Obj) -> bool:
-    return any(each.get("restartCount", 0) >= 2 for each in get(pod, "status", "containerStatuses", default=()))
+def _states(pod: Obj) -> list[Obj]:
+    return [each for key in ("initContainerStatuses", "containerStatuses") for each in get(pod, "status", key) or ()]
+
+
+def runs_well(pod: Obj) -> bool:
+    """Whether a pod is ready, and none of its containers keeps restarting."""
+    return is_ready(pod) and all(each.get("restartCount", 0) < 2 for each in _states(pod))
 
 
 def _most_telling(pod: Obj) -> tuple[bool, bool, bool, str]:
     """Sorts pods that have met with something before those that only start."""
-    states = (
-        *get(pod, "status", "initContainerStatuses", default=()),
-        *get(pod, "status", "containerStatuses", default=()),
-    )
+    states = _states(pod)
     usual = (None, "ContainerCreating", "PodInitializing")
     troubled = any(each.get("restartCount") or get(each, "state", "waiting", "reason") not in usual for each in states)
     return is_deleting(pod), is_ready(pod), not troubled, key_of(pod).name

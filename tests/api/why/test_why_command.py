@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 import json
+import socket
 import subprocess
 import sys
 import threading
+import time
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, suppress
@@ -22,10 +24,11 @@ from navarch.host import installed
 from navarch.machinery.errors import StatusError
 from navarch.testing import Cluster
 from navarch.why import endpoint
-from navarch.why.asking import ask
+from navarch.why.asking import ask, ask_by_name
 from navarch.why.engine import Unknown
 from navarch.why.explanation import Question
-from navarch.why.remote import Remote
+from navarch.why.overview import survey
+from navarch.why.remote import MOST_SILENCES, Remote
 
 CAUSE = "Deployment web cannot make its pods: there is no service account robot."
 REMEDY = "kubectl create serviceaccount robot -n default"
@@ -124,6 +127,31 @@ def test_alone_it_tells_each_cause_once(shop: Cluster) -> None:
     assert "Nothing is broken in namespace other" in why(shop.kubeconfig, "-n other")
     everywhere = why(shop.kubeconfig, "-A")
     assert everywhere.index(CAUSE) < everywhere.index("waiting  Job later is suspended.")
+
+
+def test_alone_it_asks_nothing_about_a_workload_that_is_well(shop: Cluster) -> None:
+    paths: list[str] = []
+    with remote(shop.kubeconfig) as api:
+        survey("default", lambda path: paths.append(path) or api.fetch(path), time.time())
+    assert paths
+    assert not [path for path in paths if "fine" in path]
+
+
+def test_who_may_read_nothing_is_not_told_that_a_name_is_not_there(shop: Cluster) -> None:
+    assert "is forbidden" in why(shop.kubeconfig_for("nobody"), "web", 1)
+
+
+def test_a_server_that_stays_silent_is_given_up(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("navarch.why.remote.SECONDS", 0.01)
+    with socket.create_server(("127.0.0.1", 0)) as silent:
+        access = {"clusters": [{"cluster": {"server": f"http://127.0.0.1:{silent.getsockname()[1]}"}}], "users": []}
+        with closing(Remote(access, tmp_path)) as api, pytest.raises(Unknown, match="does not answer"):
+            ask_by_name("web", "default", api.fetch)
+        silent.setblocking(False)
+        for _ in range(MOST_SILENCES):
+            silent.accept()[0].close()
+        with pytest.raises(BlockingIOError):
+            silent.accept()
 
 
 def test_alone_it_says_what_it_may_not_see(shop: Cluster) -> None:

@@ -14,6 +14,7 @@ from navarch.client.interface import Resource
 from navarch.client.resources import CLUSTER_ROLE_BINDINGS, CLUSTER_ROLES, ROLE_BINDINGS, ROLES
 from navarch.machinery.types import Key, Obj, key_of
 from navarch.why.engine import Facts, Unknown
+from navarch.why.words import word
 
 ANY = 1000
 """A wildcard counts as so many verbs, groups or resources."""
@@ -29,7 +30,7 @@ def breadth(role: Obj) -> int:
     """Counts the pairs of a verb and a resource that a role allows."""
 
     def count(words: Sequence[str]) -> int:
-        return sum(ANY if "*" in word else 1 for word in words)
+        return sum(ANY if "*" in each else 1 for each in words)
 
     return sum(
         count(each.verbs) * (count(each.groups) * count(each.resources) + count(each.urls)) for each in rules_of(role)
@@ -112,7 +113,7 @@ class Grants:
     def make_role(self, key: Key) -> str:
         """Returns the command for a role that allows just what is asked."""
         asked = self.asked
-        words = ["role", key.name, "-n", key.namespace] if key.namespace else ["clusterrole", key.name]
+        words = ["role", word(key.name), "-n", key.namespace] if key.namespace else ["clusterrole", word(key.name)]
         words.append(f"--verb={asked.verb}")
         words.append(f"--resource={resource_of(asked)}" if asked.is_resource else f"--non-resource-url={asked.path}")
         if asked.name and (asked.verb != "create" or asked.subresource):  # a new object has no name to go by

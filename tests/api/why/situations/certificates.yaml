@@ -26,6 +26,7 @@
 - {name: a certificate that the cluster issued, steps: [certificate: [tls, {until: -1}], patch: [secret/tls, {metadata: {labels: {navarch.io/issued: "true"}}}]], ask: secret/tls, cause: "*expired*", remedy: kubectl delete secret/tls -n $ns}
 
 - {name: a request that nobody has approved, steps: [request: $ns], ask: csr/$ns, mends: true, cause: Nobody has approved CertificateSigningRequest $ns., remedy: kubectl certificate approve $ns, finds: ["known as CN=jane,O=dev"]}
+- {name: a request whose name is an option, steps: [request: --server=$ns], ask: csr/--server=$ns, mends: true, cause: Nobody has approved*, remedy: kubectl certificate approve csr/--server=$ns}
 - {name: a request whose name is not safe in a shell, steps: [request: $ns;false], ask: csr/$ns;false, mends: true, cause: Nobody has approved*, remedy: kubectl certificate approve '$ns;false'}
 - {name: a request that was denied, steps: [request: $ns, run: kubectl certificate deny $ns], ask: csr/$ns, cause: "*was denied*", remedy: make a new request*}
 - {name: a request that its signer will refuse, steps: [request: [$ns, {usages: [server auth]}]], ask: csr/$ns, cause: "*will refuse*server auth.", remedy: "*"}

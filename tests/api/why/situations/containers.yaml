@@ -588,6 +588,28 @@
   cause: 'Pod web is on its way: node by-hand is getting its images and making its containers.'
   remedy: kubectl get pod/web -n $ns --watch
 
+- name: a sidecar that was stopped after the work was done
+  steps:
+    - make: [pod/web, {pod: {nodeName: by-hand, restartPolicy: Never, initContainers: [{name: proxy, image: "proxy:1", restartPolicy: Always}]}}]
+    - status:
+        - pod/web
+        - phase: Succeeded
+          initContainerStatuses: [{name: proxy, image: "proxy:1", imageID: "", ready: false, restartCount: 0, state: {terminated: {exitCode: 143}}}]
+          containerStatuses: [{name: app, image: "app:1", imageID: "", ready: false, restartCount: 0, state: {terminated: {exitCode: 0}}}]
+  ask: pod/web
+
+- name: a sidecar that was stopped after the work has failed
+  steps:
+    - make: [pod/web, {pod: {nodeName: by-hand, restartPolicy: Never, initContainers: [{name: proxy, image: "proxy:1", restartPolicy: Always}]}}]
+    - status:
+        - pod/web
+        - phase: Failed
+          initContainerStatuses: [{name: proxy, image: "proxy:1", imageID: "", ready: false, restartCount: 0, state: {terminated: {exitCode: 0}}}]
+          containerStatuses: [{name: app, image: "app:1", imageID: "", ready: false, restartCount: 0, state: {terminated: {exitCode: 1}}}]
+  ask: pod/web
+  cause: Container app of pod web has failed with exit code 1.
+  remedy: kubectl logs web -n $ns -c app
+
 - name: a sidecar that ends
   steps:
     - make: [pod/web, {pod: {nodeName: by-hand, initContainers: [{name: proxy, image: "proxy:1", restartPolicy: Always}]}}]

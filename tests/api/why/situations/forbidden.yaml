@@ -21,6 +21,7 @@
 - {name: a Role in another namespace, steps: [*other, role: [Role/reader, {}, $ns-b], binding: [RoleBinding/read, Role/reader, {}, $ns-b]], ask: *list, cause: "*only in namespace $ns-b.", remedy: kubectl create role *}
 - {name: all namespaces, steps: [*reader, *bound], ask: forbidden list pods -A --as u$ns, mends: true, cause: "*this takes a ClusterRoleBinding.", remedy: kubectl create clusterrole *clusterrolebinding*}
 - {name: nodes are in no namespace, steps: [binding: [RoleBinding/all, ClusterRole/cluster-admin]], ask: forbidden list nodes --as u$ns, cause: "*nodes in the whole cluster*takes a ClusterRoleBinding.", remedy: kubectl create clusterrole *}
+- {name: a missing role whose name is an option, steps: [binding: [RoleBinding/read, Role/--server=elsewhere]], ask: *list, cause: "*which does not exist.", remedy: kubectl create role NAME -n $ns *}
 - {name: a role that is missing, steps: [*bound], ask: *list, mends: true, cause: "*RoleBinding read names Role reader, which does not exist.", remedy: kubectl create role reader -n $ns --verb=list --resource=pods}
 - {name: a ClusterRole was meant, steps: [binding: [RoleBinding/read, Role/view]], ask: *list, mends: true, cause: "*there is ClusterRole view.", remedy: "*--clusterrole=view*"}
 - {name: a Role was meant, steps: [*reader, binding: [RoleBinding/read, ClusterRole/reader]], ask: *list, cause: "*there is Role reader.", remedy: "*--role=reader*"}

@@ -55,6 +55,7 @@
         roleRef: {kind: Role, name: "a\x03reboot\r"}
         subjects: [{kind: User, name: jane}]
   ask: forbidden list pods --as jane
+  remedy: kubectl create role NAME -n $ns --verb=list --resource=pods
   cause: '*which does not exist.'
 
 - name: a time that no calendar has spoils one check, and not the answer

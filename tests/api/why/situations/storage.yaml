@@ -14,6 +14,7 @@
   driver: &driver {apply: {apiVersion: storage.k8s.io/v1, kind: CSINode, metadata: {name: by-hand}, spec: {drivers: [{name: example.com, nodeID: a}]}}}
 
 - {name: an unknown class, steps: [claim: [data, {storageClassName: gp2}], *user], ask: pvc/data, mends: true, cause: "PersistentVolumeClaim data names the StorageClass gp2, which does not exist.", remedy: "*standard*replace --force*"}
+- {name: a pod follows to the claim of an ephemeral volume, steps: [make: [pod/db, {pod: {volumes: [{name: v, ephemeral: {volumeClaimTemplate: {spec: {storageClassName: gp2, accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}}}}]}}]], ask: pod/db, cause: "PersistentVolumeClaim db-v names the StorageClass gp2, which does not exist.", remedy: "*"}
 - {name: a pod follows to its claim, steps: [*volume, claim: [data, {size: 5Gi}], *user], ask: pod/db, mends: true, cause: No volume fits PersistentVolumeClaim data*, remedy: "*", finds: [pod db needs claim data]}
 - {name: no class and no volume, steps: [claim: [data, {storageClassName: "", size: 1Pi, volumeMode: Block}]], ask: pvc/data, cause: "*no class that would make one.", remedy: "*standard*"}
 - {name: a class that makes no volumes, steps: [storage_class: kubernetes.io/no-provisioner, *claim], ask: pvc/data, cause: "*its class $ns makes none.", remedy: "*"}
