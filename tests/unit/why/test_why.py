@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from navarch.why.engine import Finding, lines
+from navarch.why.engine import Facts, Finding, lines, run
 
 
 def test_checks_that_find_the_same_share_a_line() -> None:
@@ -11,3 +11,10 @@ def test_checks_that_find_the_same_share_a_line() -> None:
         "unknown  dns     it is hidden (also: egress, route)",
         "ok       port    it is open",
     ]
+
+
+def test_an_odd_object_spoils_one_check_and_not_the_answer() -> None:
+    checks = {"odd": lambda obj: [Finding("ok", obj["absent"])], "next": lambda obj: [Finding("failed", obj["name"])]}
+    odd, following = run(checks, {"name": "web"}, Facts(), lambda path: None)
+    assert (odd.result, following.result) == ("unknown", "failed")
+    assert "cannot make sense" in odd.reason

@@ -58,12 +58,12 @@
   remedy: kubectl create role NAME -n $ns --verb=list --resource=pods
   cause: '*which does not exist.'
 
-- name: a time that no calendar has spoils one check, and not the answer
+- name: a time that no calendar has spoils nothing
   steps:
     - make: cronjob/late
     - status: [cronjob/late, {lastScheduleTime: "9999-12-31T23:59:59Z"}]
   ask: cronjob/late
-  finds: [cannot make sense of]
+  finds: [its next Job is due]
 
 - name: a lost volume's name is a command
   steps:
