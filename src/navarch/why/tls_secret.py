@@ -76,15 +76,20 @@ def _failed(secret: Obj, reason: str) -> Finding:
     return Finding("failed", reason, remedy, [how])
 
 
+def _fits(name: str, host: str) -> bool:
+    """Whether a certificate's name is for a host. Its wildcard stands for one label; a wildcard host may have many certificates."""
+    return name in (host, f"*.{host.partition('.')[2]}") or (host.startswith("*.") and name.endswith(host[1:]))
+
+
 def wrong_host(secret: Obj, hosts: Sequence[str], user: str) -> Finding | None:
-    """Finds a host that clients would not take the certificate for. A wildcard stands for one label."""
+    """Finds a host that clients would not take the certificate for."""
     if not (chain := chain_of(_data(secret, "tls.crt"))):
         return None
     names, whose = _hosts(chain[0]), f"the certificate in Secret {key_of(secret).name}"
     for host in hosts:
         if not names:
             return _failed(secret, f"{whose} has no alternative names, so clients do not take it for {host}")
-        if host not in names and f"*.{host.partition('.')[2]}" not in names:
+        if not any(_fits(name, host) for name in names):
             return _failed(secret, f"{whose} is for {brief(some(names))}, and {user} uses it for {host}")
     return None
 

@@ -26,6 +26,7 @@
 - {name: no Secret, steps: [*secure], ask: gateway/door, mends: true, cause: "*Secret shop-tls, which does not exist.", remedy: kubectl create secret tls*}
 - {name: a typo in the name of the Secret, steps: [certificate: shop-tsl, *secure], ask: gateway/door, mends: true, cause: "*there is shop-tsl.", remedy: "*"}
 - {name: an expired certificate, steps: [certificate: [shop-tls, {until: -1}], *secure], ask: gateway/door, cause: "*expired at*", remedy: "*"}
+- {name: a wildcard listener with the certificate of one of its hosts, steps: [certificate: [shop-tls, {hosts: [a.example.com]}], gateway: [door, {listeners: [{<<: *https, hostname: "*.example.com"}]}]], ask: gateway/door}
 - {name: another host's certificate, steps: [certificate: [shop-tls, {hosts: [a.example.com]}], *secure], ask: gateway/door, cause: "*Gateway door uses it for shop.example.com.", remedy: "*"}
 - {name: a Secret of another namespace, steps: [*other, certificate: [shop-tls, {}, $ns-b], gateway: [door, {listeners: [{<<: *https, tls: {certificateRefs: [{name: shop-tls, namespace: $ns-b}]}}]}]], ask: gateway/door, mends: true,
    cause: Gateway door may not use Secret $ns-b/shop-tls*, remedy: "echo *ReferenceGrant*"}
