@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 import yaml
 
+from navarch.machinery.trees import get
 from navarch.machinery.types import Obj
 from navarch.node.layout import DEFAULT_NAME
 
@@ -18,6 +19,8 @@ if TYPE_CHECKING:
 
 AUTHORITY = "certificate-authority-data"
 SECTIONS = ("clusters", "users", "contexts")
+FILES = ("certificate-authority", "client-certificate", "client-key", "tokenFile")
+"""The fields that name other files."""
 FORK = "-fork."
 """Stands between the context of a cluster and the name of its fork. No cluster has a dot in its name."""
 PREVIOUS = "navarch/previous-context"
@@ -107,8 +110,18 @@ def merged_files() -> Obj:
         merged["current-context"] = merged["current-context"] or content.get("current-context") or ""
         for section in SECTIONS:
             known = {entry["name"] for entry in merged[section]}
-            merged[section] += [e for e in content.get(section) or [] if e.get("name", "") not in known]
+            merged[section] += [
+                _anchored(e, path) for e in content.get(section) or [] if e.get("name", "") not in known
+            ]
     return merged
+
+
+def _anchored(entry: Obj, path: Path) -> Obj:
+    """Returns an entry with the whole paths of the files that it names: they are relative to the file that has it."""
+    for part in ("cluster", "user"):
+        if files := {key: str(path.absolute().parent / name) for key in FILES if (name := get(entry, part, key))}:
+            entry = {**entry, part: entry[part] | files}
+    return entry
 
 
 def contexts(content: Obj) -> list[Context]:

@@ -127,6 +127,15 @@ def test_several_files_are_read_together_and_the_first_that_exists_is_written(
     assert current and current.name == "navarch"
 
 
+def test_a_relative_path_starts_at_the_file_that_has_it(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    (tmp_path / "work").mkdir()
+    (tmp_path / "first").write_text("{}")
+    (tmp_path / "work" / "config").write_text("users: [{name: me, user: {client-key: me.key, tokenFile: /token}}]")
+    monkeypatch.setenv("KUBECONFIG", f"{tmp_path}/first:{tmp_path}/work/config")
+    (user,) = kubeconfig.merged_files()["users"]
+    assert user["user"] == {"client-key": f"{tmp_path}/work/me.key", "tokenFile": "/token"}
+
+
 def test_every_cluster_has_a_context_of_its_own(user_file: Path) -> None:
     kubeconfig.add_to_user_file(ClusterConfig(), ADMIN)
     kubeconfig.add_to_user_file(ClusterConfig(layout=MachineLayout(name="two")), ADMIN)
