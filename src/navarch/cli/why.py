@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gc
 import sys
 import time
 from collections.abc import Generator, Iterable, Sequence
@@ -226,6 +227,8 @@ def command(
     It asks the cluster of your current context, in that context's namespace and with your rights, as kubectl does.
     The exit status is 1 where something stops the connection or the request.
     """
+    gc.disable()  # all that it imports and reads stays until its end
+    click.get_current_context().call_on_close(gc.enable)
     asking = Asking(name, state_root, run_root, context, namespace, output)
     if words and words[0] == "forbidden":
         _forbidden(asking, words[1:], user, groups, everywhere)
