@@ -3,7 +3,7 @@ import { Shared } from "./shared.js";
 
 export const TABLE = "application/json;as=Table;v=v1;g=meta.k8s.io";
 const DISCOVERY = "application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList";
-const AHEAD_MS = 5000;
+const AHEAD_MS = 60000;
 
 /** The bearer token. It is kept for this tab only, and forgotten when the server refuses it. */
 export const token = new Shared(sessionStorage.getItem("token") ?? "");
@@ -50,7 +50,7 @@ export async function request(path, options) {
 const ahead = new Map();
 token.listeners.add(() => ahead.clear());
 
-/** Makes a request before anybody needs its answer. `takeAhead` has that for a few seconds, and only once. */
+/** Makes a request before anybody needs its answer. `takeAhead` has that for a minute, and only once. */
 export function askAhead(path, options) {
   ahead.set(path, request(path, options));
   ahead.get(path).catch(() => {}); // whoever takes it is told
