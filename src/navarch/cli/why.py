@@ -35,7 +35,7 @@ class Asking(NamedTuple):
     namespace: str
     output: str
 
-    def _kubeconfig(self) -> tuple[Obj, Path]:
+    def kubeconfig(self) -> tuple[Obj, Path]:
         """Returns a kubeconfig with the one context that is meant, which may be any cluster's, and its file."""
         from navarch.cluster import kubeconfig
 
@@ -54,7 +54,7 @@ class Asking(NamedTuple):
         from navarch.why.explanation import NotFound
         from navarch.why.remote import Remote
 
-        kubeconfig, path = self._kubeconfig()
+        kubeconfig, path = self.kubeconfig()
         try:
             remote = Remote(kubeconfig, path)
         except ValueError as error:

@@ -5,6 +5,8 @@ from __future__ import annotations
 import base64
 import http.client
 import ssl
+from collections.abc import Iterator
+from contextlib import suppress
 from pathlib import Path
 from typing import Any
 from urllib.parse import urlsplit
@@ -17,6 +19,7 @@ from navarch.machinery.types import Obj
 from navarch.why.engine import NoRoom, Unknown, decoded
 
 SECONDS = 6.0
+STREAM_SECONDS = 60.0
 MOST_FETCHES = 2000
 MOST_SILENCES = 2
 """After so many requests in a row without an answer, the server is not asked again."""
@@ -65,14 +68,35 @@ class Remote:
             answer = self._connection.getresponse()
             content = answer.read()
         except (OSError, http.client.HTTPException) as error:
-            self._connection.close()
-            self._silences.append(Unknown(f"the API server does not answer ({error}); try: navarch status"))
-            raise self._silences[-1] from None
+            raise self._silence(error) from None
         self._silences.clear()
         return decoded(answer.status, answer.getheader("Content-Type", ""), content)
 
+    def lines(self, path: str) -> Iterator[bytes] | None:
+        """Returns the lines of an answer as they come, until the connection ends; None where nothing is there. Raises Unknown."""
+        self.close()
+        self._connection.timeout = STREAM_SECONDS
+        try:
+            self._connection.request("GET", self._root + path, headers=self._headers)
+            answer = self._connection.getresponse()
+            if answer.status >= 300:
+                return decoded(answer.status, answer.getheader("Content-Type", ""), answer.read())
+        except (OSError, http.client.HTTPException) as error:
+            raise self._silence(error) from None
+        return _whole_lines(answer)
+
+    def _silence(self, error: Exception) -> Unknown:
+        self.close()
+        self._silences.append(Unknown(f"the API server does not answer ({error}); try: navarch status"))
+        return self._silences[-1]
+
     def close(self) -> None:
         self._connection.close()
+
+
+def _whole_lines(answer: http.client.HTTPResponse) -> Iterator[bytes]:
+    with answer, suppress(OSError, http.client.HTTPException):
+        yield from (line for line in answer if line.endswith(b"\n"))
 
 
 def _from_plugin(plugin: Obj) -> Obj:

@@ -11,6 +11,7 @@ from contextlib import ExitStack
 from pathlib import Path
 
 import pytest
+import yaml
 from tests.support.objects import deployment, pod
 
 from navarch.apiserver.trace.tracer import MAX_TEXT, MAX_TRACES
@@ -48,6 +49,25 @@ def opens(api: AdminApi) -> bool:
     except urllib.error.HTTPError as error:
         assert error.code == 429
         return False
+
+
+@pytest.mark.parametrize("words", ["--context=meant -n kube-public kubectl", "kubectl -n kube-public --context meant"])
+def test_the_trace_and_its_command_have_the_same_context(shared: Cluster, tmp_path: Path, words: str) -> None:
+    files = yaml.safe_load(shared.kubeconfig.read_text())
+    files["clusters"].append({"name": "navarch-gone", "cluster": {"server": "https://127.0.0.1:1"}})
+    files["contexts"] = [
+        {"name": "meant", "context": files["contexts"][0]["context"]},
+        {"name": "gone", "context": {"cluster": "navarch-gone"}},
+    ]
+    (file := tmp_path / "config").write_text(json.dumps(files | {"current-context": "gone"}))
+    name, nowhere = f"held-{words.index('kubectl')}", json.dumps({"spec": {"schedulerName": "none"}})
+    command = [sys.executable, "-m", "navarch.cli.main", "trace", "--timeout=1", *words.split(), "run", name]
+    environment = {"KUBECONFIG": str(file), "HOME": str(tmp_path)}
+    shared.client.wait(lambda: shared.client.list("serviceaccounts", "kube-public"))
+    done = subprocess.run(
+        [*command, "--image=a", f"--overrides={nowhere}"], env=environment, capture_output=True, text=True, timeout=120
+    )
+    assert f"navarch why pod/{name} -n kube-public --context meant" in done.stderr, done
 
 
 def test_kubectl_apply_is_followed_to_the_endpoints(shared: Cluster, tmp_path: Path) -> None:
