@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 from navarch import __version__
 from navarch.api.scheme import kinds
 from navarch.api.well_known import LAST_USED, MASTERS
-from navarch.apiserver.admission.built_in import BuiltInPodImage, BuiltInPodProtection
+from navarch.apiserver.admission.built_in import BuiltInDaemonSets, BuiltInPodImage, BuiltInPodProtection
 from navarch.apiserver.admission.certificates import CONFIG_MAPS, DenyListProtection
 from navarch.apiserver.admission.chain import Chain
 from navarch.apiserver.admission.cluster_settings import ClusterSettings
@@ -141,7 +141,7 @@ class ApiServer:
             client=lambda: self.system,
             of_cloud=config.cloud.admission_plugins(core.lookup) if config.cloud else (),
         )
-        of_settings = [ClusterSettings(core.decide, SYSTEM.name)] if config.has_settings else []
+        of_settings = [ClusterSettings(core.decide, SYSTEM.name), BuiltInDaemonSets()] if config.has_settings else []
         own = DenyListProtection(core.decide), BuiltInPodProtection(), *of_settings
         core.admission.install([*own, *standard_plugins(admission), BuiltInPodImage()])
         operations = Operations(core.caches, core.admission, core.field_manager)

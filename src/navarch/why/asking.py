@@ -21,10 +21,9 @@ EVERYDAY = {
     "certificate": ("secrets", "certificatesigningrequests"),
 }
 """Words that kubectl does not know, unless a custom resource is called so -> the resources that they may mean."""
+WORKLOADS = (resources.DEPLOYMENTS, resources.STATEFUL_SETS, resources.DAEMON_SETS)
 BY_NAME = (
-    resources.DEPLOYMENTS,
-    resources.STATEFUL_SETS,
-    resources.DAEMON_SETS,
+    *WORKLOADS,
     resources.CRON_JOBS,
     resources.JOBS,
     resources.PODS,
@@ -114,6 +113,10 @@ def not_found(resource: Resource, kind: str, name: str, namespace: str, fetch: F
         if resource.namespaced:
             for other in read_list(fetch, resource, fieldSelector=f"metadata.name={name}", limit="1"):
                 return NotFound(f"{said}; did you mean {kind.lower()}/{name} -n {key_of(other).namespace}?")
+    for other in WORKLOADS if resource in WORKLOADS else ():
+        with suppress(Unknown):
+            if fetch(other.path(quote(namespace, safe=""), quote(name, safe=""))):
+                return NotFound(f"{said}; did you mean {other.plural.removesuffix('s')}/{name}?")
     with suppress(Unknown):
         listed = read_list(fetch, resource, namespace, limit=str(MOST_NAMES))
         if meant := nearest_or_longer(name, (key_of(each).name for each in listed)):

@@ -47,7 +47,7 @@ on_linux = pytest.mark.skipif(sys.platform != "linux", reason="nodes need Linux"
 @pytest.fixture
 async def server() -> AsyncIterator[ApiServer]:
     admin = User("admin", groups=("system:masters",))
-    async with api_server(config=ApiServerConfig(fixed_tokens={"t": admin})) as made:
+    async with api_server(config=ApiServerConfig(fixed_tokens={"t": admin}, has_settings=True)) as made:
         await publish(made.system, ClusterSpec())
         await made.system.create(NODES, {"metadata": {"name": "a"}})
         yield made
@@ -227,10 +227,28 @@ async def test_what_books_have_people_type_gets_a_warning_that_says_how_it_is_he
     await server.system.create(DAEMON_SETS, wanted, SYSTEM)
     status, warning = await warned("GET", "deployments/coredns")
     assert status == 404 and "use daemonset/coredns" in warning
-    assert await warned("PUT", "daemonsets/coredns", wanted) == (200, "")
+    assert await warned("GET", "deployments?labelSelector=k8s-app%3Dkube-dns") == (200, warning)
+    assert await warned("GET", "deployments") == await warned("PUT", "daemonsets/coredns", wanted) == (200, "")
+    wanted["spec"]["template"]["spec"]["nodeSelector"] = {"none": "true"}
+    assert "on every node" in (await warned("PUT", "daemonsets/coredns", wanted))[1]
     for change, said in ({"args": ["-quiet"]}, "only configmap/coredns"), ({"image": "mine"}, "ordinary ones"):
         wanted["spec"]["template"]["spec"]["containers"][0] |= change
         assert said in (await warned("PUT", "daemonsets/coredns", wanted))[1]
+
+
+async def test_no_other_kube_proxy_takes_the_place_of_the_clusters_own(server: ApiServer) -> None:
+    labels, containers = {"k8s-app": "kube-proxy"}, [{"name": "kube-proxy", "image": "kube-proxy:v1.36.0"}]
+    template = {"metadata": {"labels": labels}, "spec": {"containers": containers}}
+    other = {"metadata": {"name": "kube-proxy"}, "spec": {"selector": {"matchLabels": labels}, "template": template}}
+    client = server.system
+    await client.create(DAEMON_SETS, daemon_set("kube-proxy"), SYSTEM)
+    with pytest.raises(StatusError, match="needs no other kube-proxy"):
+        await client.patch(DAEMON_SETS, "kube-proxy", other, SYSTEM, type="strategic")
+    path = f"/apis/apps/v1/namespaces/{SYSTEM}/daemonsets"
+    assert b"needs no other" in (await exchange(server, "PUT", f"{path}/kube-proxy", other, token="t")).body
+    assert "goes on running" in str((await exchange(server, "DELETE", f"{path}/kube-proxy", token="t")).headers)
+    with pytest.raises(StatusError, match="needs no other kube-proxy"):
+        await client.create(DAEMON_SETS, other, SYSTEM)
 
 
 async def test_only_the_parts_own_daemon_set_makes_a_pod_that_passes_for_it(server: ApiServer) -> None:

@@ -11,6 +11,11 @@ from navarch.machinery.types import GroupResource, Obj
 
 DAEMON_SETS = GroupResource("apps", "daemonsets")
 DAEMON_SET_CONTROLLER = "system:serviceaccount:kube-system:daemon-set-controller"
+PROXY = "kube-proxy"
+SECOND_PROXY = (
+    "this cluster needs no other kube-proxy: its own runs inside each node's process, and a second one would compete with it "
+    "for the nodes' ports and packets. Leave this DaemonSet out; the settings are in: kubectl -n kube-system edit configmap kube-proxy"
+)
 
 
 class _PartsPlugin(BasePlugin):
@@ -48,6 +53,36 @@ class BuiltInPodProtection(_PartsPlugin):
             return
         if request.user.name != DAEMON_SET_CONTROLLER or (objects.controller_of(pod) or {}).get("name") != part:
             raise refuse(request, f"there is no image {built_in.IMAGES}{part}: only the cluster's own pods name it")
+
+
+class BuiltInDaemonSets(BasePlugin):
+    """Refuses another kube-proxy in the place of the cluster's own, and tells whoever would stop a part that it goes on.
+
+    It is asked before the object is validated, where a manifest of kubeadm would be refused for its selector."""
+
+    name = "BuiltInDaemonSets"
+
+    def matches(self, request: AdmissionRequest) -> bool:
+        return request.resource == DAEMON_SETS and not request.subresource
+
+    def handles(self, request: AdmissionRequest) -> bool:
+        return request.namespace == built_in.NAMESPACE
+
+    async def admit(self, request: AdmissionRequest) -> None:
+        if trees.get(request.object, "metadata", "name") != PROXY:
+            return
+        pod, old = _pod_in(request, request.object), _pod_in(request, request.old)
+        if not built_in.part_named(pod) and (not old or built_in.part_named(old)):
+            raise refuse(request, SECOND_PROXY)
+
+    async def validate(self, request: AdmissionRequest) -> None:
+        pod, old = _pod_in(request, request.object), _pod_in(request, request.old)
+        if not (part := built_in.part_named(old)):
+            return
+        if request.operation == "DELETE":
+            request.warnings.append(f"{part} goes on running inside each node's process; its DaemonSet only shows it")
+        elif any(trees.get(old, "spec", name) != trees.get(pod, "spec", name) for name in ("nodeSelector", "affinity")):
+            request.warnings.append(f"{part} goes on running on every node, also on one that is left without its pod")
 
 
 class BuiltInPodImage(_PartsPlugin):

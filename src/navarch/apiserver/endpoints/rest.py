@@ -143,7 +143,7 @@ class Rest:
         try:
             entry = registry.get(target.namespace, target.name)
         except StatusError:
-            request.warnings.extend(book_names.hints(self._core, target))
+            request.warnings.extend(book_names.hints(self._core, target, target.name))
             raise
         return self._answer(request, view, entry)
 
@@ -152,6 +152,8 @@ class Rest:
         asked = options.list_options(request, False)
 
         def answer(page: Page) -> Answer:
+            if not page.entries and not asked.field_selector:
+                request.warnings.extend(book_names.hints_for_none(self._core, request, target))
             pretty = is_pretty(request)
             if view.takes_turns(page, pretty):
                 return in_turns(page, pretty)
