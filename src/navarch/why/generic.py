@@ -4,32 +4,47 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Iterable, Iterator
+from contextlib import suppress
 from typing import Any
 
-from navarch.api.objects import created_at, time_of
+from navarch.api.objects import controller_uid, created_at, time_of, uid_of
+from navarch.client.resources import DAEMON_SETS, DEPLOYMENTS, JOBS, PODS, STATEFUL_SETS
 from navarch.machinery.tables import age
 from navarch.machinery.trees import get
 from navarch.machinery.types import Obj
-from navarch.why.engine import Finding
-from navarch.why.subject import Checks, Subject, brief, last_seen
+from navarch.why.engine import Finding, Unknown
+from navarch.why.explanation import first_cause
+from navarch.why.subject import Checks, Subject, brief, is_custom, last_seen
 
 GOOD = re.compile(
-    "(Ready|Available|Healthy|Established|Accepted|Programmed|Synced|Succeeded|ResolvedRefs|Reconciled|ReconcileSuccess)$"
+    "(Ready|Available|Healthy|Established|Accepted|Programmed|Synced|Succeeded|ResolvedRefs|Reconciled|ReconcileSuccess"
+    "|Synchronized|Valid|Deployed|Installed)$"
 )
 """The types of conditions that should be true."""
 BAD = re.compile(
     "(Failed|Failure|Degraded|Stalled|Error|ErrorOccurred|Denied|Unavailable|Unhealthy|Not(Ready|Available|Healthy)|Pressure)$"
+    "|^(Failed|Invalid|HasErrors)"
 )
 """The types of conditions that should be false."""
+FAILURE = re.compile("(Failed|Failure|Error|DeadlineExceeded|Aborted)$")
+"""The reasons which make a failure of any condition that is false, and the phases which are one."""
 DENIAL = re.compile("Not?[A-Z]")
 """Begins a type that turns a bad word round, as NoError does."""
 WAITS = (
     *("pending", "progressing", "inprogress", "reconciling", "creating", "provisioning", "initializing"),
-    *("paused", "suspended", "dependencynotready"),
+    *("installing", "starting", "updating", "upgrading", "applying", "setting", "waiting"),
+    *("paused", "suspended", "stopped", "reconcilepaused", "dependencynotready"),
 )
-"""Reasons and phases by which controllers say that they are at work, or wait."""
-BROKEN = ("failed", "partiallyfailed", "error", "degraded")
-SOUND = ("healthy", "ready", "running", "active", "succeeded", "completed")
+"""Reasons and phases by which controllers say that they are at work, or wait. Of a sentence, the first word counts."""
+BROKEN = ("failed", "failure", "error", "degraded", "invalid", "red")
+SOUND = ("healthy", "ready", "running", "active", "succeeded", "completed", "green")
+SUMMARIES = (
+    *(("is in phase", "phase"), ("is in state", "state"), ("has the status", "status")),
+    *(("has the health", "health"), ("is", "health.status")),
+)
+"""The words of a sentence for each field in which a status may sum itself up."""
+OWNED = (DEPLOYMENTS, STATEFUL_SETS, DAEMON_SETS, JOBS, PODS)
+MOST_LISTED, MOST_OWNED = 500, 3
 COLLECTORS = ("foregroundDeletion", "orphan")
 PATIENCE_SECONDS = 30
 """A controller that runs has answered within this."""
@@ -80,37 +95,80 @@ def conditions(subject: Subject) -> Iterator[Finding]:
     listed: Any = get(subject.obj, "status", "conditions")
     known: list[Obj] = [each for each in listed if isinstance(each, dict)] if isinstance(listed, list) else []
     ready = any((each.get("type"), each.get("status")) == ("Ready", "True") for each in known)
-    at_work = str(get(subject.obj, "status", "phase")).lower() in WAITS
+    phase = brief(get(subject.obj, "status", "phase"))
+    at_work = _waits(phase)
     # `Ready` sums up the others, which say more.
     for condition in sorted(known, key=lambda each: each.get("type") == "Ready"):
         kind, status = str(condition.get("type")), str(condition.get("status"))
         because = "".join(f": {brief(condition[key])}" for key in ("reason", "message") if condition.get(key))
+        reason = brief(condition.get("reason"))
+        if kind == "Ready" and " " in phase:  # CloudNativePG says there what its condition does not
+            because += f": {phase}{_message(subject.status)}"
         if bad := BAD.search(kind):
             # Argo CD's conditions have no status: they are there while they hold.
             if str(condition.get("status", True)) == "True" and not (bad.start() and DENIAL.match(kind)):
                 yield Finding("failed", f"{subject} reports {kind}{because}", subject.kubectl("describe"))
-        elif not GOOD.search(kind) or (ready and status == "Unknown"):
+        elif not (GOOD.search(kind) or (status == "False" and _fails(reason))) or (ready and status == "Unknown"):
             continue
         elif status == "True":
             yield Finding("ok", f"{subject} is {kind}")
-        elif status == "Unknown" or at_work or str(condition.get("reason")).lower() in WAITS:
+        elif status == "Unknown" or (at_work and not _fails(reason)) or _waits(reason):
             yield Finding("waiting", f"{subject} is not {kind} yet{because}", subject.kubectl("get", "--watch"))
         else:
             yield Finding("failed", f"{subject} is not {kind}{because}", subject.kubectl("describe"))
 
 
+def _waits(words: str) -> bool:
+    return words.lower().partition(" ")[0] in WAITS or words.endswith("InProgress")
+
+
+def _fails(word: str) -> bool:
+    return word.lower() in BROKEN or bool(FAILURE.search(word) and not DENIAL.match(word))
+
+
+def _message(status: Any) -> str:
+    """Returns what stands beside a phase to explain it, after a colon."""
+    said = (brief(get(status, key)) for key in ("message", "error", "phaseReason", "reason"))
+    return next((f": {each}" for each in said if each), "")
+
+
 def _phase(subject: Subject) -> Iterator[Finding]:
-    """Judges the one word in which a status sums itself up: its phase, or its health as Argo CD has it."""
-    status = subject.obj.get("status")
-    for words, place, key in (("is in phase", status, "phase"), ("is", get(status, "health"), "status")):
-        word, message = brief(get(place, key)), brief(get(place, "message") or get(place, "error"))
-        reason = f"{subject} {words} {word}" + (f": {message}" if message else "")
-        if word.lower() in BROKEN:
+    """Judges the one word in which a status sums itself up."""
+    for words, path in SUMMARIES:
+        *above, key = path.split(".")
+        place = get(subject.obj, "status", *above)
+        word = brief(found) if isinstance(found := get(place, key), str) else ""
+        reason = f"{subject} {words} {word}{_message(place)}"
+        if _fails(word):
             yield Finding("failed", reason, subject.kubectl("describe"))
-        elif word.lower() in WAITS:
+        elif _waits(word):
             yield Finding("waiting", reason, subject.kubectl("get", "--watch"))
         elif word.lower() in SOUND:
             yield Finding("ok", reason)
+
+
+def _owned(subject: Subject) -> Iterator[Finding]:
+    """Follows a custom resource that is not well to a workload or a pod of its own that has failed."""
+    if not (subject.asked and subject.namespace and first_cause((*conditions(subject), *_phase(subject)))):
+        return
+    for resource in OWNED if is_custom(subject.resource) else ():
+        with suppress(Unknown):
+            listed = subject.facts.list(resource, subject.namespace, limit=str(MOST_LISTED))
+            for own in [each for each in listed if controller_uid(each) == uid_of(subject.obj)][:MOST_OWNED]:
+                if (found := subject.follow(resource, own)) and found.result == "failed":
+                    yield found
+                    return
+
+
+def _silence(subject: Subject) -> Iterator[Finding]:
+    """Keeps a custom resource from passing for well where nothing says so, as when its operator has never run."""
+    if not (subject.asked and is_custom(subject.resource)) or any((*conditions(subject), *_phase(subject))):
+        return
+    if subject.obj.get("status"):
+        yield Finding("unknown", f"the status of {subject} has none of the usual words", subject.kubectl("describe"))
+    else:
+        reason = f"{subject} has no status: either its kind has none, or no controller has taken it on"
+        yield Finding("unknown", reason, details=["whether its operator runs: navarch why -A"])
 
 
 def _generation(subject: Subject) -> Iterator[Finding]:
@@ -141,8 +199,10 @@ def _unless_held(check: Callable[[Subject], Iterator[Finding]]) -> Callable[[Sub
 CHECKS: Checks = {
     "deletion": deletion,
     "held": _held,
+    "owned": _unless_held(_owned),
     "conditions": _unless_held(conditions),
     "phase": _unless_held(_phase),
+    "status": _unless_held(_silence),
     "generation": _unless_held(_generation),
     "events": _unless_held(events),
 }

@@ -45,5 +45,6 @@ def test_a_database_without_replicas_is_well_and_one_that_is_not_hides_no_cause(
         client.delete("services", "db")
         client.create({**pod("db-2", nodeSelector={"disk": "none"}), "metadata": {**metadata, "name": "db-2"}})
         client.wait(lambda: "No node takes pod db-2" in (said := overview()) and "in phase Creating" in said)
+        assert cluster.why("database/db").cause.startswith("No node takes pod db-2")
         client.create({**pod("db-3", nodeSelector={"disk": "none"}), "metadata": {**metadata, "name": "db-3"}})
         client.wait(lambda: "No node takes pod db-2" in (said := overview()) and "No node takes pod db-3" in said)

@@ -37,7 +37,8 @@
     - *ships
     - *argo
   ask: ship/argo
-  finds: ['all is well']
+  finds: ['no controller has taken it on']
+  hides: [all is well]
 
 - name: the condition that says more comes before Ready
   steps:
@@ -63,7 +64,7 @@
     - *argo
     - status: [ship/argo, {conditions: [{type: Degraded, status: "False"}, {type: Reconciling, status: "False"}]}]
   ask: ship/argo
-  finds: ['all is well']
+  finds: ['none of the usual words']
 
 - name: a custom resource that is being made
   steps:
@@ -148,7 +149,7 @@
     - *argo
     - status: [ship/argo, {conditions: [7, {type: [a]}, {status: {}}], phase: {a: b}, observedGeneration: x}]
   ask: ship/argo
-  finds: ['all is well']
+  finds: ['none of the usual words']
 
 - name: a finalizer at work
   steps:
@@ -182,3 +183,11 @@
    result: waiting, cause: "*not Ready yet*", remedy: "*"}
 - {name: what is suspended has an old status, steps: [*ships, *argo, status: [ship/argo, {phase: Failed}], patch: [ship/argo, {spec: {suspend: true}}]], ask: ship/argo,
    result: waiting, cause: Ship argo is suspended., remedy: "*", mends: {cause: "*Failed.", remedy: "*"}}
+- {name: a state in place of a phase, steps: [*ships, *argo, status: [ship/argo, {state: ConfigError, message: no keel}]], ask: ship/argo,
+   cause: "Ship argo is in state ConfigError: no keel.", remedy: "*"}
+- {name: a health that is a colour, steps: [*ships, *argo, status: [ship/argo, {phase: Ready, health: red}]], ask: ship/argo, cause: Ship argo has the health red., remedy: "*"}
+- {name: any condition that is false for a failure, steps: [*ships, *argo, status: [ship/argo, {conditions: [{type: Progressing, status: "False", reason: VoyageAborted}]}]], ask: ship/argo,
+   cause: "Ship argo is not Progressing: VoyageAborted.", remedy: "*"}
+- {name: a condition that is false for no failure, steps: [*ships, *argo, status: [ship/argo, {conditions: [{type: Leaking, status: "False", reason: NoError}]}]], ask: ship/argo}
+- {name: a phase that is a sentence, steps: [*ships, *argo, status: [ship/argo, {phase: Setting sail, phaseReason: the first, conditions: [{type: Ready, status: "False", reason: NotReady}]}]], ask: ship/argo,
+   result: waiting, cause: "Ship argo is not Ready yet: NotReady: Setting sail: the first.", remedy: "*"}
