@@ -15,6 +15,7 @@ from tests.support.shop import WELL, open_shop, service
 from tests.support.situations import workload
 
 from navarch.api.gateway.bundle import definitions
+from navarch.machinery.types import Obj
 from navarch.testing import Cluster
 
 Visit = Callable[..., Page]
@@ -145,3 +146,39 @@ def test_a_gateway_leads_to_its_pods_and_what_rests_or_is_over_is_no_trouble(bro
             expect(page.locator(".troubles > li")).to_have_text([re.compile("public")])
             go(page, "/object/httproutes.gateway.networking.k8s.io/default/site")
             expect(page.locator(".member")).to_contain_text(["HTTPRoute site", "Service web"])
+
+
+SHIPS = """
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata: {name: ships.example.com}
+spec:
+  group: example.com
+  scope: Namespaced
+  names: {kind: Ship, plural: ships}
+  versions: [{name: v1, served: true, storage: true, schema: {openAPIV3Schema: {type: object, x-kubernetes-preserve-unknown-fields: true}}}]
+"""
+
+
+def test_custom_resources_that_are_not_well_are_on_the_map_though_no_column_tells(browser: Browser) -> None:
+    def ship(name: str, ready: str, **metadata: object) -> Obj:
+        status = {"conditions": [{"type": "Ready", "status": ready, "message": "water comes in"}]}
+        return {
+            "apiVersion": "example.com/v1",
+            "kind": "Ship",
+            "metadata": {"name": name, **metadata},
+            "status": status,
+        }
+
+    with Cluster() as cluster:
+        client = cluster.client
+        client.apply(SHIPS)
+        argo, _ = client.wait(lambda: client.apply([ship("argo", "False"), ship("sound", "True")]), 60)
+        owner = {"apiVersion": "example.com/v1", "kind": "Ship", "name": "argo", "uid": argo["metadata"]["uid"]}
+        client.apply(ship("boat", "False", ownerReferences=[owner | {"controller": True}]))
+        with gateway_of(cluster) as gateway, viewing(browser, gateway.url) as page:
+            troubles = page.locator(".troubles > li")
+            expect(troubles).to_have_text([re.compile("argo.*This Ship is not Ready: water comes in", re.DOTALL)])
+            client.apply(ship("argo", "True"))
+            page.evaluate("document.dispatchEvent(new Event('visibilitychange'))")
+            expect(troubles).to_contain_text(["boat"])

@@ -37,7 +37,7 @@ def serve(server: ApiServer) -> None:
         if request.method != "GET":
             raise errors.method_not_allowed()
         question = Question(*map(request.param, ("apiVersion", "kind", "namespace", "name")))
-        if not (question.api_version and question.kind and question.name):
+        if not (question.api_version and question.kind and (question.name or request.param("unwell") == "true")):
             raise errors.bad_request("apiVersion, kind and name are needed")
         share = shares.setdefault(request.user.name, asyncio.Semaphore(OF_ONE_USER))
         await share.acquire()
@@ -57,8 +57,11 @@ def serve(server: ApiServer) -> None:
 
 def _answer(question: Question, reader: _Reader, now: float) -> Response:
     from navarch.why.explain import explain
+    from navarch.why.statuses import unwell
 
     try:
+        if not question.name:
+            return Response(200, dump(unwell(question, reader.fetch, now)))
         return Response(200, dump(explain(question, reader.fetch, now).to_json()))
     except NotFound as error:
         refusal = errors.StatusError(404, "NotFound", str(error))

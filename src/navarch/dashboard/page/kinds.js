@@ -20,7 +20,7 @@ const SECTIONS = [
 const MOST_CUSTOM = 12;
 
 export const canBeListed = (resource) => resource.verbs.includes("list");
-const isCustom = ({ group }) => group.includes(".") && !group.endsWith(".k8s.io");
+export const isCustom = ({ group }) => group.includes(".") && !group.endsWith(".k8s.io");
 
 /** Returns the plural with the capitals of the kind: "NetworkPolicies". */
 export function titleOf({ kind, plural }) {

@@ -1,10 +1,11 @@
 // The map: what is not well and why, the ways in, and nodes as boxes with their pods in them.
 import { resourceNamed } from "./api.js";
+import { rank } from "./health.js";
 import { atMost, boxes, doors, entries, isClusters, serviceWays, troubles, workloadOf } from "./layout.js";
 import { Refused } from "./list.js";
 import { useLive } from "./live.js";
 import { go, hrefOf, hrefTo, namespace } from "./router.js";
-import { Command, Mark, counted, grouped, html, useMemo, useShared, useState } from "./ui.js";
+import { Command, Mark, counted, grouped, html, useAsync, useMemo, useShared, useState } from "./ui.js";
 import { Remedy, afterName, failureOf, useWhy } from "./why.js";
 
 const NAMED_PODS = 150; // where there are more, a pod is a small square
@@ -184,8 +185,17 @@ function useMap() {
   return { ...drawn, list: { ...lists[0], loaded } };
 }
 
+/** Returns the custom resources that are not well. Nothing is loaded for them before the map is `drawn`. */
+function useCustomTroubles(drawn) {
+  const [space, [known, setKnown]] = [useShared(namespace), useState({})];
+  const tell = (found) => setKnown({ space, found });
+  useAsync((signal) => drawn && import("./custom.js").then(({ follow }) => follow(space, tell, signal)), [drawn, space]);
+  return known.space === space ? known.found : [];
+}
+
 export function MapPage() {
   const map = useMap();
+  const unwell = [...map.troubles, ...useCustomTroubles(map.list.loaded)].sort((a, b) => rank(a.health) - rank(b.health));
   const [pointed, setPointed] = useState("");
   const [pinned, setPinned] = useState("");
   const shown = map.ways.find((way) => way.key === (pointed || pinned));
@@ -195,9 +205,9 @@ export function MapPage() {
     return html`<div class="stack">${heading}${error ? html`<${Refused} resource=${resource} error=${error} />` : html`<p class="empty">Loading…</p>`}</div>`;
   const first = `kubectl create deployment web --image=nginx --replicas=2${namespace.value && ` -n ${namespace.value}`}`;
   return html`<div class="stack map">
-    ${heading} ${map.troubles.length > 0 && html`<${Troubles} found=${map.troubles} />`}
+    ${heading} ${unwell.length > 0 && html`<${Troubles} found=${unwell} />`}
     ${
-      !map.troubles.length &&
+      !unwell.length &&
       map.pods.every((pod) => isClusters(pod) && !namespace.value) &&
       html`<div class="notice row">Nothing of yours runs here yet. This starts two pods: <${Command} text=${first} /></div>`
     }
