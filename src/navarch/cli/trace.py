@@ -64,7 +64,7 @@ def command(
     codes: list[int] = []
     last: Step | None = None
     namespaces: dict[str, str] = {}
-    with asking.remote() as (remote, meant), _environment(asking, kubeconfig) as environment:
+    with asking.connected() as (remote, meant), _environment(asking, kubeconfig) as environment:
         if (lines := remote.lines(PATH)) is None:
             raise click.ClickException(f"the cluster of context {kubeconfig['current-context']} has no traces")
         if not words:

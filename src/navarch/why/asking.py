@@ -115,7 +115,7 @@ def not_found(resource: Resource, kind: str, name: str, namespace: str, fetch: F
                 return NotFound(f"{said}; did you mean {kind.lower()}/{name} -n {key_of(other).namespace}?")
     for other in WORKLOADS if resource in WORKLOADS else ():
         with suppress(Unknown):
-            if fetch(other.path(quote(namespace, safe=""), quote(name, safe=""))):
+            if read(fetch, other, name, namespace):
                 return NotFound(f"{said}; did you mean {other.plural.removesuffix('s')}/{name}?")
     with suppress(Unknown):
         listed = read_list(fetch, resource, namespace, limit=str(MOST_NAMES))

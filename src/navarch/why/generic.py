@@ -14,7 +14,8 @@ from navarch.machinery.trees import get
 from navarch.machinery.types import Obj
 from navarch.why.engine import Finding, Unknown
 from navarch.why.explanation import first_cause
-from navarch.why.subject import Checks, Subject, brief, is_custom, last_seen
+from navarch.why.mending import is_custom
+from navarch.why.subject import Checks, Subject, brief, last_seen
 
 GOOD = re.compile(
     "(Ready|Available|Healthy|Established|Accepted|Programmed|Synced|Succeeded|ResolvedRefs|Reconciled|ReconcileSuccess"
@@ -151,7 +152,7 @@ def _owned(subject: Subject) -> Iterator[Finding]:
     """Follows a custom resource that is not well to a workload or a pod of its own that has failed."""
     if not (subject.asked and subject.namespace and first_cause((*conditions(subject), *_phase(subject)))):
         return
-    for resource in OWNED if is_custom(subject.resource) else ():
+    for resource in OWNED if is_custom(subject.resource.group) else ():
         with suppress(Unknown):
             listed = subject.facts.list(resource, subject.namespace, limit=str(MOST_LISTED))
             for own in [each for each in listed if controller_uid(each) == uid_of(subject.obj)][:MOST_OWNED]:
@@ -162,7 +163,7 @@ def _owned(subject: Subject) -> Iterator[Finding]:
 
 def _silence(subject: Subject) -> Iterator[Finding]:
     """Keeps a custom resource from passing for well where nothing says so, as when its operator has never run."""
-    if not (subject.asked and is_custom(subject.resource)) or any((*conditions(subject), *_phase(subject))):
+    if not (subject.asked and is_custom(subject.resource.group)) or any((*conditions(subject), *_phase(subject))):
         return
     if subject.obj.get("status"):
         yield Finding("unknown", f"the status of {subject} has none of the usual words", subject.kubectl("describe"))

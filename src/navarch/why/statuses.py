@@ -5,7 +5,7 @@ from __future__ import annotations
 from navarch.api.objects import controller_uid
 from navarch.machinery.types import Obj
 from navarch.why import engine, generic, kinds
-from navarch.why.engine import Fetch
+from navarch.why.engine import Facts, Fetch
 from navarch.why.explain import Inquiry, served_at
 from navarch.why.explanation import NotFound, Question, first_cause
 from navarch.why.subject import Subject
@@ -17,8 +17,8 @@ CHECKS = {name: check for name, check in generic.CHECKS.items() if name != "even
 
 def unwell(question: Question, fetch: Fetch, now: float) -> Obj:
     """Returns `lookedAt` and `troubles`, failures and the newest first; without a namespace, of all. Raises NotFound and Unknown."""
-    inquiry = Inquiry(fetch, now)
-    facts = inquiry.facts
+    facts = Facts()
+    inquiry = Inquiry(facts, fetch, now)
     if not (resource := engine.settle(lambda: served_at(facts, question.api_version), facts, fetch).get(question.kind)):
         raise NotFound(f"the server has no kind {question.kind} in {question.api_version}")
     listed = engine.settle(lambda: facts.list(resource, question.namespace, limit=str(MOST_OBJECTS)), facts, fetch)
