@@ -24,6 +24,8 @@ from navarch.why.subject import Checks, Subject, brief
 from navarch.why.words import label_list, nearest_or_only, some
 
 IN_CLUSTER = re.compile(r"(?P<name>[^.]+)(\.(?P<namespace>[^.]+)(\.svc(\.(?P<domain>.+))?)?)?")
+SIDE_PORT = re.compile("metrics|prom|health")
+"""A port with such a name is not the one at which an application serves."""
 OWN_SLICES = {"endpointslice.kubernetes.io/managed-by": "endpointslice-controller.k8s.io"}
 
 
@@ -152,7 +154,7 @@ def _ports(subject: Subject) -> Iterator[Finding]:
             yield _unknown_name(subject, index, pods[0])
         elif sockets is not None and target_port(pods[0], port):
             yield listening(subject, index, pods[0], sockets)
-        else:
+        elif _serving(subject):  # what pods declare is only a guess, and it is not why they are not ready
             yield _declared(subject, index, pods)
 
 
@@ -207,7 +209,8 @@ def _declared(subject: Subject, index: int, pods: Sequence[Obj]) -> Finding:
     ports = subject.spec["ports"]
     declared = {(each["containerPort"], each["protocol"]) for pod in pods for each in declared_ports(pod)}
     wanted = [{(target_port(pod, each), each["protocol"]) for pod in pods} for each in ports]
-    spare = sorted(declared.difference(*wanted))
+    named = [each for pod in pods for each in declared_ports(pod) if SIDE_PORT.search(each.get("name", ""))]
+    spare = sorted(declared.difference(*wanted, ((each["containerPort"], each["protocol"]) for each in named)))
     if wanted[index] & declared:
         return Finding("ok", _sends(subject, index))
     if same := [protocol for number, protocol in spare if number == ports[index]["targetPort"]]:

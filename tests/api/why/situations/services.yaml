@@ -40,6 +40,9 @@
 - {name: one pod of two is enough, steps: [*web, make: [pod/slow, {metadata: {labels: {app: web}}, hollow: {ready: "false"}}], *svc], ask: svc/web, finds: [1 of 2 pods, "not ready: slow"]}
 - {name: pods that are published though not ready, steps: [make: [pod/web, {hollow: {ready: "false"}}], service: [web, {publishNotReadyAddresses: true}]], ask: svc/web, finds: [has the endpoints]}
 - {name: a wrong targetPort, steps: [*http, *svc], ask: svc/web, mends: true, cause: "Service web sends port 80 to 80/TCP, but its pods declare 8080.", remedy: "*targetPort*8080*"}
+- {name: a port for metrics is not offered as the target, steps: [make: [pod/web, {container: {ports: [{name: metrics, containerPort: 9090}]}}], *svc], ask: svc/web, finds: [need not]}
+- {name: the ports of a pod that is starting are not judged, steps: [make: [pod/web, {pod: {nodeName: by-hand}, container: {ports: [{containerPort: 9090}]}}], *svc], ask: svc/web,
+   result: waiting, cause: "Pod web is on its way*", remedy: "*--watch"}
 - {name: a right targetPort, steps: [*http, service: [web, {ports: [{port: 80, targetPort: 8080}]}]], ask: svc/web}
 - {name: a right name of a port, steps: [*http, service: [web, {ports: [{port: 80, targetPort: http}]}]], ask: svc/web}
 - {name: a further port need not be declared, steps: [*http, service: [web, {ports: [{name: a, port: 8080}, {name: b, port: 9090}]}]], ask: svc/web, finds: [need not]}
