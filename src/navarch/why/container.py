@@ -287,21 +287,32 @@ def _running(container: Container, running: Obj, up: float) -> Finding:
         return Finding("ok", f"{container} is ready" + (f", after {counted(count, 'restart')}" if count else ""))
     watch = container.pod.kubectl("get", "--watch")
     if container.spec.get("startupProbe") and not container.status.get("started"):
-        failure = container.warning("Startup probe", running.get("startedAt"))
-        said = f"{container} is on its way: its startup probe has not passed yet"
-        return Finding("waiting", said, watch, [f"the probe {failure}"] if failure else [])
+        if failure := _probe_failure(container, "startup", running):
+            return _failing_so_far(container, "startup", failure)
+        return Finding("waiting", f"{container} is on its way: its startup probe has not passed yet", watch)
     probe: Obj = container.spec.get("readinessProbe") or {}
-    failure = container.warning("Readiness probe failed", running.get("startedAt")) if probe else ""
-    failure = failure or (container.warning("Readiness probe errored", running.get("startedAt")) if probe else "")
+    failure = _probe_failure(container, "readiness", running) if probe else ""
     allowed = probe.get("initialDelaySeconds", 0) + probe.get("periodSeconds", 10) * probe.get("failureThreshold", 3)
     if up < max(allowed, PATIENCE_SECONDS) and "statuscode: 4" not in failure:  # a wrong path does not get better
-        said = f"{container} is on its way: it runs, and is not ready yet"
-        return Finding("waiting", said, watch, [f"its readiness probe fails so far: {failure}"] if failure else [])
+        if failure:
+            return _failing_so_far(container, "readiness", failure)
+        return Finding("waiting", f"{container} is on its way: it runs, and is not ready yet", watch)
     if not probe:
         return Finding("failed", f"{container} runs, and is not ready", container.pod.kubectl("describe"))
     said = f"{container} is not ready: its readiness probe{_probed(probe)} fails" + (f": {failure}" if failure else "")
     wrong = "statuscode: 4" in failure or "refused" in failure
     return Finding("failed", said, container.edit("readinessProbe") if wrong else container.logs())
+
+
+def _probe_failure(container: Container, probe: str, running: Obj) -> str:
+    begins, since = f"{probe.capitalize()} probe", running.get("startedAt")
+    return container.warning(f"{begins} failed", since) or container.warning(f"{begins} errored", since)
+
+
+def _failing_so_far(container: Container, probe: str, failure: str) -> Finding:
+    """Tells of a probe that fails while the container may still be starting."""
+    said = f"{container} is not ready yet: its {probe} probe{_probed(container.spec[f'{probe}Probe'])} fails so far"
+    return Finding("waiting", f"{said}: {failure}", container.logs())
 
 
 def _probed(probe: Obj) -> str:

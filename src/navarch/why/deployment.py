@@ -63,7 +63,8 @@ def _rollout(subject: Subject) -> Iterator[Finding]:
         said = f"the rollout of {subject} is stuck: it has made no progress for {seconds} s"
         yield Finding("failed", said, undo if old > 0 else subject.kubectl("describe"))
     elif old > 0 and not subject.spec.get("paused"):
-        yield Finding("waiting", f"{subject} still has {counted(old, 'pod')} of an earlier template", undo)
+        said = f"{subject} still has {counted(old, 'pod')} of an earlier template"
+        yield Finding("ok", said, details=[f"to go back to that: {undo}"])
 
 
 CHECKS: Checks = {"creation": _creation, "paused": _paused, "replicas": _replicas, "pods": _pods, "rollout": _rollout}

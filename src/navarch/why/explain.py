@@ -10,12 +10,11 @@ from navarch.client.interface import Resource
 from navarch.machinery.types import Key, Obj, key_of
 from navarch.why import engine, kinds
 from navarch.why.engine import Facts, Fetch, Finding
-from navarch.why.explanation import Explanation, NotFound, Question
+from navarch.why.explanation import ON_ITS_WAY, Explanation, NotFound, Question
 from navarch.why.subject import Subject
 
 MOST_STEPS = 8
 """So far the checks follow from one object to the next."""
-ON_ITS_WAY = " is on its way: "
 API_VERSION = re.compile(r"([a-z0-9][a-z0-9.-]*/)?[a-z0-9][a-z0-9-]*")
 
 

@@ -12,6 +12,8 @@ from navarch.why.engine import Finding
 
 PATH = "/navarch/explain"
 """The API server explains here."""
+ON_ITS_WAY = " is on its way: "
+"""These words are in a finding that names nothing that holds the object up."""
 
 
 class Question(NamedTuple):
@@ -81,9 +83,9 @@ class Explanation(NamedTuple):
 
 
 def first_cause(findings: Iterable[Finding]) -> Finding | None:
-    """Returns the first failure, or else the first thing that is waited for."""
+    """Returns the first failure, or else the first thing that is waited for. "On its way" says least, and comes last."""
     troubles = (each for each in findings if each.result in ("failed", "waiting"))
-    return min(troubles, key=lambda each: each.result != "failed", default=None)
+    return min(troubles, key=lambda each: (each.result != "failed", ON_ITS_WAY in each.reason), default=None)
 
 
 def sentence(reason: str) -> str:

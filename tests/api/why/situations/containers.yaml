@@ -532,9 +532,18 @@
     - event: [pod/web, Unhealthy, "Readiness probe failed: connection refused"]
   ask: pod/web
   result: waiting
-  cause: 'Container app of pod web is on its way: it runs, and is not ready yet.'
-  remedy: kubectl get pod/web -n $ns --watch
-  finds: ['fails so far: connection refused']
+  cause: 'Container app of pod web is not ready yet: its readiness probe of /ready on port 8080 fails so far: connection refused.'
+  remedy: kubectl logs web -n $ns -c app
+
+- name: a startup probe that fails, and has time left
+  steps:
+    - make: [pod/web, {pod: {nodeName: by-hand}, container: {startupProbe: {tcpSocket: {port: 80}}}}]
+    - *just-up
+    - event: [pod/web, Unhealthy, "Startup probe failed: connection refused"]
+  ask: pod/web
+  result: waiting
+  cause: 'Container app of pod web is not ready yet: its startup probe of port 80 fails so far: connection refused.'
+  remedy: kubectl logs web -n $ns -c app
 
 - name: a readiness probe with a long delay
   steps:

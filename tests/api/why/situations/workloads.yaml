@@ -326,6 +326,24 @@
   cause: 'Deployment web is on its way: its pods must stay ready for 500 s.'
   remedy: kubectl rollout status deployment/web -n $ns
 
+- name: a deployment whose new pod fails its readiness probe
+  steps:
+    - make: [deployment/web, {<<: *by-hand, container: {readinessProbe: {tcpSocket: {port: 80}, periodSeconds: 600}}}]
+    - container: [pod/web-*, {state: {running: {startedAt: $ago1}}}]
+    - event: [pod/web-*, Unhealthy, "Readiness probe failed: connection refused"]
+  ask: deployment/web
+  result: waiting
+  cause: 'Container app of pod web-* is not ready yet: its readiness probe of port 80 fails so far: connection refused.'
+  remedy: kubectl logs web-* -n $ns -c app
+
+- name: a deployment whose pods are held back by a scheduling gate
+  steps:
+    - make: [deployment/web, {pod: {schedulingGates: [{name: example.com/quota}]}}]
+  ask: deployment/web
+  result: waiting
+  cause: 'Pod web-* is held back by scheduling gates: example.com/quota.'
+  remedy: '*'
+
 - name: a rollout that is under way
   steps:
     - make: deployment/web
