@@ -168,7 +168,8 @@ def test_an_ordinary_user_with_a_context_needs_no_root(two: Cluster) -> None:
     own.write_text(navarch(two, "kubeconfig"))
     own.chmod(0o600)
     os.chown(own, 65534, 65534)
-    said = as_nobody(two, "status", "why pod nowhere", kubeconfig=own)
+    said = as_nobody(two, "status", "why pod nowhere", "logs", kubeconfig=own)
+    assert "kubectl logs -n kube-system POD" in said["logs"]
     assert "Ready" in said["status"] and "exit code 0" in said["status"]
     assert "not found" in said["why pod nowhere"]
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import subprocess
 from pathlib import Path
 
@@ -26,6 +27,9 @@ def test_an_upgrade_is_killed_resumed_and_taken_back(
         run_pod(cluster, "stays", cluster.config.node_name)
         before, node = container(), cluster.process("node")
         assert "Nothing to upgrade" in cluster.navarch("upgrade", "plan").stdout
+        assert "upgrade apply" not in cluster.navarch("status").stdout
+        os.utime(cluster.place.run / "node.stamp", (0, 0))  # as if the code had changed since
+        assert f"navarch upgrade apply --name {cluster.name}" in cluster.navarch("status").stdout
         for stamp in cluster.place.run.glob("*.stamp"):  # as with an older Navarch
             stamp.unlink()
         words = "upgrade", "apply", "--kubernetes-version", "1.37", "--name", cluster.name, *cluster.places

@@ -257,6 +257,12 @@ def command_for(verb: str, cluster: str) -> str:
     return f"navarch {verb}" + (f" --name {cluster}" if cluster != DEFAULT_NAME else "")
 
 
+def outdated_notice(cluster: str) -> str:
+    """Returns the line for a cluster whose processes run other code than this command does."""
+    remedy = command_for("upgrade apply", cluster)
+    return f"Cluster {cluster} still runs other code than is installed now. To bring it up to date: {remedy}"
+
+
 def needs_root(what: str) -> None:
     """Raises ClickException for an ordinary user."""
     from navarch.cluster.preflight import with_sudo

@@ -21,6 +21,10 @@ MORE = f"""\
 These are the newest {GLANCE} lines of the cluster's own parts. For more: --tail 100, --since 10m, or a part's name.
 For what an application prints, type: kubectl logs POD"""
 
+WITHOUT_ROOT = """\
+  Without root, for one of the cluster's own parts: kubectl get pods -n kube-system, then kubectl logs -n kube-system POD
+  For what an application prints: kubectl logs POD"""
+
 
 def _parts(ctx: click.Context, param: click.Parameter, words: tuple[str, ...]) -> tuple[str, ...]:
     """Checks the names of parts. An unknown one probably means an application, so the error names `kubectl logs`."""
@@ -63,7 +67,12 @@ def command(
     navarch logs kube-scheduler kubelet -f
     navarch logs control-plane --tail 50
     """
-    nodes = nodes_here(name, state_root, run_root)
+    try:
+        nodes = nodes_here(name, state_root, run_root)
+    except PermissionError:
+        from navarch.cluster.preflight import with_sudo
+
+        raise click.ClickException(f"these logs are root's; run {with_sudo()}\n{WITHOUT_ROOT}") from None
     chosen = [each for each in nodes if node in (None, each.name)]
     if not chosen:
         raise click.ClickException(f"this machine has no node {node}; it has: {', '.join(n.name for n in nodes)}")

@@ -8,7 +8,15 @@ from typing import Any
 
 import click
 
-from navarch.cli.common import access, cluster_options, command_for, nodes_here, output_option, printable
+from navarch.cli.common import (
+    access,
+    cluster_options,
+    command_for,
+    nodes_here,
+    outdated_notice,
+    output_option,
+    printable,
+)
 
 
 @click.command("status")
@@ -21,19 +29,22 @@ def command(name: str, state_root: Path, run_root: Path, output: str) -> None:
     navarch status                   the cluster of your current context
     navarch status -o json           the same for a program
 
-    An ordinary user with a context of the cluster sees what the API tells; its processes are root's.
+    An ordinary user with a context of the cluster sees what the API tells; its processes are root's. Only root is
+    told when they run other code than is installed now.
     """
     import orjson
 
     from navarch.cluster import etcd_members, lifecycle, plane_machines, state
     from navarch.cluster.adminapi import AdminApi
     from navarch.cluster.aws import box
+    from navarch.cluster.upgrade import stamp
 
     try:
         nodes = nodes_here(name, state_root, run_root)
         first, config = nodes[0], state.load(nodes[0].layout)
         told: dict[str, Any] = {"name": first.layout.name, "apiPort": first.api_port}
         told |= {"podCIDR": ",".join(first.spec.pod_cidrs), "serviceCIDR": ",".join(first.spec.service_cidrs)}
+        told["outdated"] = stamp.is_outdated(node.layout for node in nodes)
         parts = lifecycle.parts(nodes)
         if config and config.is_isolated:
             parts = lifecycle.parts([first]) | {"isolated copy": "not active before `navarch backup activate`"}
@@ -59,5 +70,7 @@ def command(name: str, state_root: Path, run_root: Path, output: str) -> None:
             click.echo(printable(f"{part:{width}}  {text}"))
         if "not running" in parts.values():
             click.echo(f"To start what is not running: {command_for('up', told['name'])}")
+        if told.get("outdated"):
+            click.echo(outdated_notice(told["name"]))
     if not well:
         sys.exit(1)

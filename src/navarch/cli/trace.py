@@ -23,6 +23,8 @@ from navarch.client.trace import MAX_SECONDS, PATH, TRACE, Step, follow
 from navarch.machinery.types import Obj
 
 INDENT = " " * 12
+NO_TRACES = """has no traces: it runs an older Navarch than this, or another Kubernetes.
+  To bring one of Navarch's up to date, root types on its machine: navarch upgrade apply"""
 
 
 @click.command("trace", context_settings={"allow_interspersed_args": False})
@@ -66,7 +68,7 @@ def command(
     namespaces: dict[str, str] = {}
     with asking.connected() as (remote, meant), _environment(asking, kubeconfig) as environment:
         if (lines := remote.lines(PATH)) is None:
-            raise click.ClickException(f"the cluster of context {kubeconfig['current-context']} has no traces")
+            raise click.ClickException(f"the cluster of context {kubeconfig['current-context']} {NO_TRACES}")
         if not words:
             click.echo("Change something in another terminal. Ctrl-C ends the trace.", err=True)
         act = (lambda: codes.append(_run(words, output, environment))) if words else None

@@ -19,6 +19,7 @@ from navarch.cli.common import (
     locked,
     machine_options,
     named_cluster_options,
+    outdated_notice,
     place_of,
     quiet_option,
 )
@@ -113,6 +114,7 @@ def command(
     """
     from navarch.cluster import lifecycle
     from navarch.cluster.progress import Progress
+    from navarch.cluster.upgrade import stamp
 
     say = (lambda _: None) if quiet else click.echo
     place = place_of(name, state_root, run_root)
@@ -132,6 +134,8 @@ def command(
     say(
         f"Cluster {place.name} is up: pods {' and '.join(spec.pod_cidrs)}, services {' and '.join(spec.service_cidrs)}."
     )
+    if stamp.is_outdated(node.layout for node in state.nodes(place)):
+        say(outdated_notice(place.name))
     if config.has_box:
         say(f'To let `aws` and boto3 use the box: eval "$({command_for("aws env", place.name)})"')
     say(f"Try: kubectl get nodes (or navarch kubectl get nodes); {command_for('down', place.name)} takes it away.")

@@ -12,9 +12,11 @@ from pathlib import Path
 
 import pytest
 import yaml
+from click.testing import CliRunner
 from tests.support.objects import deployment, pod
 
 from navarch.apiserver.trace.tracer import MAX_TEXT, MAX_TRACES
+from navarch.cli import trace as trace_command
 from navarch.client.trace import PATH, Step, follow
 from navarch.cluster.adminapi import AdminApi
 from navarch.cluster.certificates import Authority
@@ -93,6 +95,12 @@ def test_kubectl_apply_is_followed_to_the_endpoints(shared: Cluster, tmp_path: P
     ):
         assert any(step.component == component and words in step.text for step in rest), (words, steps)
     assert [step.ms for step in steps] == sorted(step.ms for step in steps)
+
+
+def test_a_server_without_traces_is_said_to_be_older(shared: Cluster, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(trace_command, "PATH", "/navarch/of-a-later-version/")
+    said = CliRunner().invoke(trace_command.command, env={"KUBECONFIG": str(shared.kubeconfig)})
+    assert said.exit_code == 1 and "navarch upgrade apply" in said.output
 
 
 def test_admission_is_named_and_so_is_what_never_finishes(shared: Cluster) -> None:

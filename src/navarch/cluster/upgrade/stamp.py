@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+from collections.abc import Iterable
 from contextlib import suppress
 from pathlib import Path
 
@@ -28,6 +29,19 @@ def is_current(layout: MachineLayout, part: str, installed: float) -> bool:
     path = layout.run / f"{part}.stamp"
     with suppress(FileNotFoundError):
         return path.read_text() == _text(Process.read(path.with_suffix(".pid"))) and path.stat().st_mtime >= installed
+    return False
+
+
+def is_outdated(layouts: Iterable[MachineLayout]) -> bool:
+    """Whether a process of these nodes has noted other code than this. One that is down or only starting has noted none."""
+    installed = installed_at()
+    for layout in layouts:
+        for path in layout.run.glob("*.stamp"):
+            with suppress(FileNotFoundError):
+                process = Process.read(path.with_suffix(".pid"))
+                its_own = process and path.read_text().endswith(f" {process}\n")
+                if its_own and not is_current(layout, path.stem, installed):
+                    return True
     return False
 
 
