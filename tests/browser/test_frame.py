@@ -210,3 +210,13 @@ def test_many_pods_are_shapes_that_can_be_clicked(cluster: Cluster, visit: Visit
     cell = shapes.evaluate("box => box.clientWidth") / 20
     shapes.click(position={"x": 3.5 * cell, "y": 2.5 * cell})
     expect(page).to_have_url(re.compile("/crowd/p-043$"))
+
+
+def test_a_page_that_has_lost_a_file_on_the_way_is_loaded_again(browser: Browser, cluster: Cluster) -> None:
+    with gateway_of(cluster) as gateway, browser.new_context() as context:
+        page = context.new_page()
+        for name in ("map.js", "object/index.js"):
+            page.route(f"**/dashboard/{name}", lambda route: route.abort(), times=1)
+        page.goto(f"{gateway.url}&route=/object/namespaces/-/default")
+        page.get_by_role("button", name="Reload the page").click()
+        expect(page.get_by_role("heading", level=1)).to_contain_text("default")

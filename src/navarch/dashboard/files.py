@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import base64
 import gzip
 import hashlib
 from functools import cache
@@ -24,7 +25,7 @@ MEDIA = {
 POLICY = "; ".join(
     (
         "default-src 'none'",
-        "script-src 'self'",
+        "script-src 'self' '{inline}'",
         "style-src 'self' 'unsafe-inline'",  # xterm.js writes style elements
         "img-src 'self'",
         "connect-src 'self'",
@@ -35,7 +36,6 @@ POLICY = "; ".join(
     )
 )
 HEADERS = (
-    ("Content-Security-Policy", POLICY),
     ("X-Content-Type-Options", "nosniff"),
     ("Referrer-Policy", "no-referrer"),
     ("Cross-Origin-Opener-Policy", "same-origin"),
@@ -61,12 +61,19 @@ async def answer(request: Request) -> Response:
     if name not in _names():
         return plain_error(404, "the dashboard has no such file")
     file = await asyncio.to_thread(_read, name)
-    headers = [*HEADERS, ("ETag", file.tag)]
+    headers = [("Content-Security-Policy", _policy()), *HEADERS, ("ETag", file.tag)]
     if file.tag in request.headers.get("if-none-match", ""):
         return Response(304, content_type=file.media, headers=headers)
     if "gzip" in request.headers.get("accept-encoding", ""):
         return Response(200, file.compressed, file.media, [*headers, ("Content-Encoding", "gzip")], compress=False)
     return Response(200, gzip.decompress(file.compressed), file.media, headers)
+
+
+@cache
+def _policy() -> str:
+    """Returns the policy with the hash of the one script that is written into index.html."""
+    script = (PAGE / "index.html").read_text().partition("<script>")[2].partition("</script>")[0]
+    return POLICY.format(inline=f"sha256-{base64.b64encode(hashlib.sha256(script.encode()).digest()).decode()}")
 
 
 def _is_whole() -> bool:

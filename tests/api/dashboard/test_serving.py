@@ -74,7 +74,9 @@ def test_anybody_gets_the_files_compressed_and_only_once(cluster: Cluster) -> No
 
 def test_only_the_pages_own_scripts_may_run(cluster: Cluster) -> None:
     policy = ask(cluster, INDEX)[1]["content-security-policy"].split("; ")
-    assert {"default-src 'none'", "script-src 'self'", "connect-src 'self'", "frame-ancestors 'none'"} <= set(policy)
+    assert {"default-src 'none'", "connect-src 'self'", "frame-ancestors 'none'"} <= set(policy)
+    (scripts,) = (each for each in policy if each.startswith("script-src"))
+    assert re.fullmatch(r"script-src 'self' 'sha256-[\w+/]{43}='", scripts)
 
 
 @pytest.mark.parametrize(

@@ -18,6 +18,10 @@ function SignIn({ refused }) {
     ${refused && html`<p class="notice failing" role="alert">The token was refused. It may have expired.</p>`}
     <p>Run <code>navarch dashboard</code>, and open the address that it prints.</p>
     ${
+      location.protocol === "http:" &&
+      html`<p>If it runs already, copy the address from its terminal, with the part after <code>#</code>. Each tab needs that once.</p>`
+    }
+    ${
       location.protocol === "https:" &&
       html`<form onSubmit=${submit}>
       <label for="token">Or give a bearer token, such as that of <code>kubectl create token ACCOUNT</code></label>
@@ -31,7 +35,9 @@ function SignIn({ refused }) {
 /** Shows a component of a module that is loaded when it is first needed. */
 function Loaded({ from, component, props }) {
   const { value, error } = useAsync(() => import(from), [from]);
-  return error ? html`<${Failure} error=${error} />` : value && html`<${value[component]} ...${props} />`;
+  // The browser does not ask for a module a second time.
+  if (error) return html`<${Failure} error=${error} /><button onClick=${() => location.reload()}>Reload the page</button>`;
+  return value && html`<${value[component]} ...${props} />`;
 }
 
 function View() {
