@@ -19,7 +19,7 @@ from navarch.why.engine import Facts, Fetch, Finding
 from navarch.why.entrances import Entrance, OnAlb, describe, named
 from navarch.why.service import addresses_of
 from navarch.why.trace import DEFAULT_PORTS, Target, Trace
-from navarch.why.words import label_list, some
+from navarch.why.words import label_list, nearest, some
 
 MAX_DETAILS = 5
 
@@ -96,6 +96,12 @@ class Visit:
         dialled = [each for each in every if self.question.server_name in addresses_of(self.service_of(each))]
         ways = [way for each in dialled or every for way in _ways(each, self.question)]
         return sorted(ways, key=lambda way: (bool(way.host), specificity(way.host or ""), bool(way.rule)), reverse=True)
+
+    @property
+    def hosts(self) -> list[str]:
+        """The hosts that have rules where the request arrives."""
+        handlers = [way.server.handler for way in self.ways]
+        return [each.hostname for one in handlers if not isinstance(one, Stream) for each in one.hosts if each.rules]
 
     @property
     def albs(self) -> list[OnAlb]:
@@ -219,7 +225,10 @@ def _rule(visit: Visit) -> Iterator[Finding]:
             if way.host
             else f"no route has the host {request.host}"
         )
-        yield _failed(visit, reason, "add a rule for it; see kubectl get httproutes,ingresses -A")
+        like = "" if way.host else nearest(request.host, visit.hosts)
+        reason += f", but one has {like}" if like else ""
+        remedy = "correct the URL or that route" if like else "add a rule for it"
+        yield _failed(visit, reason, f"{remedy}; see kubectl get httproutes,ingresses -A")
     elif isinstance(rule, Stream):
         yield Finding("ok", f"{named(rule.source)} passes the connection on")
     elif isinstance(action := rule.action, Respond):

@@ -116,6 +116,7 @@ def shop() -> Iterator[Cluster]:
         ("web.local/cart", 0, "pod default/stuck on node hollow-1 runs and is not ready: does a firewall"),
         ("web.local/carts", 1, "no rule for web.local matches GET /carts"),
         ("other.local", 1, "no route has the host other.local"),
+        ("wbe.local", 1, "no route has the host wbe.local, but one has web.local"),
         ("web.local:81", 1, "its class nginx does not exist"),
         ("https://web.local:8443", 1, "Secret default/lost does not exist"),
         ("orphan.local", 1, "it has no parent that exists"),
