@@ -23,6 +23,8 @@ FILES = ("certificate-authority", "client-certificate", "client-key", "tokenFile
 """The fields that name other files."""
 FORK = "-fork."
 """Stands between the context of a cluster and the name of its fork. No cluster has a dot in its name."""
+LESSON = "navarch-learn.lesson"
+"""The context of `navarch learn`. No cluster has a dot in its name, so `up` never makes a context of this one."""
 PREVIOUS = "navarch/previous-context"
 """The extension of a context that names the one which was current before it."""
 
@@ -226,9 +228,10 @@ def use_context(own: Obj) -> None:
 
 
 def remove_from_user_file(config: ClusterConfig) -> None:
-    """Takes out what `up` has written, and what `aws eks update-kubeconfig` has for this cluster of a box."""
-    for context in contexts(merged_files()) if config.spec.aws else ():
-        if context.cluster.startswith("arn:aws:eks:") and context.leads_to(config):
+    """Takes out what `up`, a lesson and, in a box, `aws eks update-kubeconfig` have written for this cluster."""
+    for context in contexts(merged_files()):
+        of_eks = config.spec.aws and context.cluster.startswith("arn:aws:eks:")
+        if (of_eks or context.name == LESSON) and context.leads_to(config):
             remove_context(context.name)
             remove_context(context.cluster)  # another name, after --alias
     remove_context(context_name(config))

@@ -26,8 +26,7 @@ from navarch.learn.place import Place
 from navarch.machinery.clock import RealWorld
 from navarch.machinery.types import Obj
 
-CONTEXT = "navarch-learn.lesson"
-"""No cluster has a dot in its name, so `up` never makes a context of this one."""
+CONTEXT = kubeconfig.LESSON
 PATIENCE = {"simulated": 1.0, "real": 5.0}
 """Seconds that a check gives the cluster to catch up with a repair."""
 SEEDS = 1000

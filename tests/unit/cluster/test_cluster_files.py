@@ -61,6 +61,21 @@ def test_a_context_is_added_beside_others_and_taken_out_again(user_file: Path) -
     assert yaml.safe_load(user_file.read_text())["users"] == other["users"]
 
 
+@pytest.mark.parametrize(("authority", "left"), [(b"own", ["work"]), (b"other", ["work", kubeconfig.LESSON])])
+def test_a_lessons_context_goes_with_its_cluster_and_with_no_other(
+    user_file: Path, tmp_path: Path, authority: bytes, left: list[str]
+) -> None:
+    config = ClusterConfig(layout=MachineLayout(state_root=tmp_path))
+    config.pki.mkdir(parents=True)
+    (config.pki / "ca.crt").write_bytes(b"own")
+    kubeconfig.use_context(kubeconfig.renamed(ADMIN, "work"))
+    kubeconfig.add_to_user_file(config, ADMIN)
+    entry = {"server": kubeconfig.server_of(config), kubeconfig.AUTHORITY: base64.b64encode(authority).decode()}
+    kubeconfig.use_context(kubeconfig.renamed(ADMIN | {"clusters": [{"cluster": entry}]}, kubeconfig.LESSON))
+    kubeconfig.remove_from_user_file(config)
+    assert contexts(user_file) == {"names": left, "current": left[-1]}
+
+
 def test_a_context_of_eks_goes_with_its_cluster_and_with_no_other(user_file: Path, tmp_path: Path) -> None:
     spec = ClusterSpec(aws=AwsSpec(region="us-east-1", cluster="class"))
     config = ClusterConfig(layout=MachineLayout(state_root=tmp_path), spec=spec)

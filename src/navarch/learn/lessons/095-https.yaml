@@ -64,8 +64,8 @@ goals:
   - {goal: secures, host: "{{namespace}}.test"}
 hints:
   - |
-    Read what curl says. If the connection is reset, the proxy has no certificate at all. Is there the Secret that the
-    Ingress names under TLS?
+    Read what curl says. If it cannot connect, or is cut off, the proxy may have no certificate at all. Is there the
+    Secret that the Ingress names under TLS?
 
       kubectl describe ingress shop
       kubectl get secrets
