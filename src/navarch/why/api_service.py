@@ -41,7 +41,7 @@ def _service(subject: Subject, remote: Remote) -> Finding | None:
     if ports and remote.port not in ports and found["spec"]["type"] == "ClusterIP":
         reason = f"{subject} sends to port {remote.port} of {name}, which has only {some(ports)}"
         return Finding("failed", reason, mending.merge(subject.obj, {"spec": {"service": {"port": ports[0]}}}))
-    return service.behind(subject, found)
+    return service.behind(subject, found, remote.port)
 
 
 CHECKS: Checks = {"available": _available}

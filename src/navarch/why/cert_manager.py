@@ -13,6 +13,7 @@ from navarch.machinery.types import Obj, key_of
 from navarch.why import generic, mending
 from navarch.why.engine import Finding
 from navarch.why.subject import Checks, Subject, brief
+from navarch.why.tls_secret import SEE_CERT_MANAGER
 from navarch.why.words import nearest
 
 GROUP = "cert-manager.io"
@@ -114,8 +115,7 @@ def _conditions(subject: Subject) -> Iterator[Finding]:
     if issuing.get("status") == "False":
         yield Finding("failed", f"{subject} was not issued: {_says(issuing)}", subject.kubectl("describe"))
     elif not ready:
-        remedy = "kubectl get pods -A -l app.kubernetes.io/name=cert-manager"
-        failed = Finding("failed", f"cert-manager has not looked at {subject}", remedy)
+        failed = Finding("failed", f"cert-manager has not looked at {subject}", SEE_CERT_MANAGER)
         yield generic.overdue(subject, f"{subject} waits for cert-manager", failed)
     elif ready.get("status") == "True":
         yield Finding("ok", f"{subject} is ready")
@@ -131,7 +131,7 @@ def _secret(subject: Subject) -> Iterator[Finding]:
     name = str(part(subject.obj, "spec").get("secretName", ""))
     if not (secret := subject.facts.get(SECRETS, name, subject.namespace)):
         reason = f"{subject} says that it is ready, but its Secret {brief(name)} is not there"
-        yield Finding("failed", reason, "kubectl get pods -A -l app.kubernetes.io/name=cert-manager")
+        yield Finding("failed", reason, SEE_CERT_MANAGER)
     elif found := subject.follow(SECRETS, secret):
         yield found
 

@@ -14,6 +14,7 @@ from navarch.machinery.tables import duration
 from navarch.machinery.trees import get
 from navarch.machinery.types import Obj, key_of
 from navarch.why.engine import Finding, Unknown
+from navarch.why.secret_makers import not_made
 from navarch.why.subject import Subject, brief, last_seen
 from navarch.why.words import MOST_NAMES, counted, nearest_or_longer, some, word
 
@@ -130,7 +131,7 @@ def _lasted(run: Obj) -> float:
 
 
 def _kept_waiting(container: Container, reason: str, message: str) -> Finding:
-    image, describe = container.spec.get("image"), container.pod.kubectl("describe")
+    image, describe = container.spec.get("image", ""), container.pod.kubectl("describe")
     if reason in ("ErrImagePull", "ImagePullBackOff"):
         return _not_pulled(container, message)
     if reason == "InvalidImageName":
@@ -139,7 +140,7 @@ def _kept_waiting(container: Container, reason: str, message: str) -> Finding:
         )
     if reason == "ErrImageNeverPull" and "cannot be made" not in message:
         said = f"{container} cannot start: image {image} is not on the node, and its imagePullPolicy is Never"
-        return Finding("failed", said, f"navarch image load {word(image, 'IMAGE')}")
+        return Finding("failed", said, _load(image))
     if found := missing_reference(container.pod, str(container), message):
         return found
     if "runAsNonRoot" in message or "non-root policy" in message:
@@ -155,6 +156,13 @@ def _kept_waiting(container: Container, reason: str, message: str) -> Finding:
     return Finding("failed", said, describe, [message] if message not in said else [])
 
 
+def _load(image: str) -> str:
+    """Returns the command that brings an image without a registry. An archive does not keep a digest."""
+    name, _, digest = image.partition("@")
+    note = "  # and name the image so in the manifest, without its digest" if digest else ""
+    return f"navarch image load {word(name, 'IMAGE')}{note}"
+
+
 def _not_pulled(container: Container, message: str) -> Finding:
     image, pod = container.spec.get("image", ""), container.pod
     if message == f'Back-off pulling image "{image}"':  # older kubelets tell the error only in an event
@@ -162,7 +170,7 @@ def _not_pulled(container: Container, message: str) -> Finding:
     secret = "kubectl create secret docker-registry NAME --docker-server=HOST --docker-username=USER"
     remedies = {
         "image": container.set_image(),
-        "load": f"navarch image load {word(image, 'IMAGE')}",
+        "load": _load(image),
         "login": f"{secret} --docker-password=PASSWORD -n {pod.namespace}  # and name it in imagePullSecrets",
         "node": f"kubectl describe node/{pod.spec.get('nodeName')}",
     }
@@ -178,6 +186,8 @@ def missing_reference(pod: Subject, who: str, message: str) -> Finding | None:
     where, details = f"-n {pod.namespace}", list[str]()
     if found := MISSING.search(message):
         kind, name = ("ConfigMap" if found[1] == "configmap" else "Secret"), found[2]
+        if kind == "Secret" and (cause := not_made(pod, name, f"{who} needs Secret {name}")):
+            return cause
         with suppress(Unknown):
             others = pod.facts.list(CONFIG_MAPS, pod.namespace, limit=str(MOST_NAMES)) if kind == "ConfigMap" else ()
             if meant := nearest_or_longer(name, (key_of(each).name for each in others)):

@@ -84,7 +84,9 @@ def _backend(subject: Subject, place: str, backend: Obj) -> Finding | None:
     wanted = port.get("name") or port.get("number", 0)
     if wrong := wrong_port(subject, found, wanted, "TCP", f"{place}/service/port"):
         return wrong
-    return service.behind(subject, found) or Finding("ok", f"{subject} sends to port {wanted} of Service {name}")
+    return service.behind(subject, found, wanted) or Finding(
+        "ok", f"{subject} sends to port {wanted} of Service {name}"
+    )
 
 
 def _tls(subject: Subject) -> Iterator[Finding]:
@@ -128,6 +130,15 @@ def _rules(subject: Subject) -> Iterator[Finding]:
     subject.facts.list(INGRESSES)  # raises Unknown where rivals may be hidden
 
 
+def _complaints(subject: Subject) -> list[Obj]:
+    """Returns the warnings about an Ingress, without those that miss a class which has come since."""
+    warnings = subject.warnings()
+    with suppress(Unknown):
+        if _class_of(subject):
+            return [each for each in warnings if each.get("reason") != "NoIngressController"]
+    return warnings
+
+
 def _address(subject: Subject) -> Iterator[Finding]:
     addresses = service.addresses_of(subject.obj)
     with suppress(Unknown):
@@ -136,7 +147,7 @@ def _address(subject: Subject) -> Iterator[Finding]:
             return
     if addresses:
         yield Finding("ok", f"{subject} is reached at {some(addresses)}")
-    elif warnings := subject.warnings():
+    elif warnings := _complaints(subject):
         reason = f"{subject} has no address: {brief(warnings[0].get('message'))}"
         yield Finding("failed", reason, subject.kubectl("describe"))
     elif found := _class_of(subject):

@@ -8,11 +8,11 @@ from typing import NamedTuple
 
 from navarch.api.objects import controller_uid, is_deleting, is_terminal, labels_of, uid_of
 from navarch.client.interface import Resource
-from navarch.client.resources import JOBS, NODES, PODS, REPLICA_SETS, SECRETS
+from navarch.client.resources import JOBS, NAMESPACES, NODES, PODS, REPLICA_SETS, SECRETS
 from navarch.machinery.selectors import parse_label_selector
 from navarch.machinery.types import Obj, key_of
 from navarch.why.asking import discover
-from navarch.why.engine import Facts, Fetch, Unknown, read_list
+from navarch.why.engine import Facts, Fetch, Unknown, read, read_list
 from navarch.why.explain import Inquiry
 from navarch.why.explanation import Explanation
 from navarch.why.kinds import KINDS
@@ -84,6 +84,8 @@ def survey(namespace: str, fetch: Fetch, now: float) -> Overview:
     """Looks at all kinds that have checks, and at custom resources; without a namespace, everywhere. Raises Unknown."""
     facts, unseen = _Lists(), list[str]()
     listed = {uid_of(obj): (resource, obj) for resource, obj in _objects(namespace, facts, fetch, unseen)}
+    if namespace and not listed and _is_missing(namespace, fetch):
+        raise Unknown(f"there is no namespace {namespace}; all there are: kubectl get namespaces")
     owners = {uid: _owners(uid, listed) for uid in listed}
     inquiry, unwell, troubles = Inquiry(facts, fetch, now), set[str](), dict[tuple[str, str], Trouble]()
     for uid in sorted(listed, key=lambda uid: len(owners[uid])):
@@ -104,6 +106,13 @@ def survey(namespace: str, fetch: Fetch, now: float) -> Overview:
     where = f"in namespace {namespace}" if namespace else "in the cluster"
     failed_first = sorted(troubles.values(), key=lambda each: each.result != "failed")
     return Overview(where, len(listed), failed_first, list(dict.fromkeys(unseen)))
+
+
+def _is_missing(namespace: str, fetch: Fetch) -> bool:
+    try:
+        return read(fetch, NAMESPACES, namespace) is None
+    except Unknown:
+        return False
 
 
 def _objects(namespace: str, facts: _Lists, fetch: Fetch, unseen: list[str]) -> Iterator[tuple[Resource, Obj]]:

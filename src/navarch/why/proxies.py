@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
 
-from navarch.api.objects import controller_uid, uid_of
-from navarch.client.resources import REFERENCE_GRANTS, SECRETS, SERVICES
+from navarch.api.objects import annotations_of, controller_uid, uid_of
+from navarch.client.resources import CERT_MANAGER_CERTIFICATES, REFERENCE_GRANTS, SECRETS, SERVICES
 from navarch.ingress.deployer import proxy_key
 from navarch.ingress.gateway.references import GROUP, Ref
 from navarch.ingress.issuer import ISSUE, wanted
@@ -14,10 +14,12 @@ from navarch.ingress.upstreams import upstream
 from navarch.machinery.types import Key, Obj, key_of
 from navarch.why import generic, mending, tls_secret
 from navarch.why.engine import Finding, Unknown
+from navarch.why.explain import served_at
 from navarch.why.subject import Subject, brief
 from navarch.why.words import nearest, some
 
 MOST_BACKENDS = 10
+ASKS_CERT_MANAGER = {"cert-manager.io/issuer", "cert-manager.io/cluster-issuer"}
 
 
 def each_backend(
@@ -81,12 +83,18 @@ def missing_secret(subject: Subject, namespace: str, name: str, place: str) -> F
     if Key(namespace, name) in wanted(subject.obj):
         failed = Finding("failed", f"{lacks}, and has not been issued", subject.kubectl("describe"))
         return generic.overdue(subject, f"{subject} waits for Secret {name} to be issued", failed)
+    issue = subject.kubectl("annotate", f"{ISSUE}=true")
+    details = [f"or, with a class of Navarch's, have one issued: {issue}"] if namespace == subject.namespace else []
+    if namespace == subject.namespace and ASKS_CERT_MANAGER & annotations_of(subject.obj).keys():
+        if not served_at(subject.facts, CERT_MANAGER_CERTIFICATES.api_version):
+            reason = f"{lacks}: it asks cert-manager for it, which is not installed"
+            return Finding("failed", reason, f"install cert-manager, or: {tls_secret.make(namespace, name)}", details)
+        failed = Finding("failed", f"{lacks}: cert-manager has not made it", tls_secret.SEE_CERT_MANAGER, details)
+        return generic.overdue(subject, f"{subject} waits for cert-manager to make Secret {name}", failed)
     with suppress(Unknown):
         others = subject.facts.list(SECRETS, namespace, fieldSelector="type=kubernetes.io/tls")
         if like := nearest(name, mending.names_of(others)):
             return Finding("failed", f"{lacks}: there is {like}", mending.put(subject.obj, place, like))
-    issue = subject.kubectl("annotate", f"{ISSUE}=true")
-    details = [f"or, with a class of Navarch's, have one issued: {issue}"] if namespace == subject.namespace else []
     return Finding("failed", lacks, tls_secret.make(namespace, name), details)
 
 

@@ -150,7 +150,8 @@ def _backend(subject: Subject, place: str, reference: Obj) -> Finding | None:
     protocol, port = "UDP" if subject.obj["kind"] == "UDPRoute" else "TCP", reference.get("port", 0)
     if wrong := wrong_port(subject, found, port, protocol, f"{place}/port"):
         return wrong
-    return service.behind(subject, found) or Finding("ok", f"{subject} sends to port {port} of Service {target.name}")
+    well = Finding("ok", f"{subject} sends to port {port} of Service {target.name}")
+    return service.behind(subject, found, port) or well
 
 
 def _is_ours(subject: Subject) -> bool:

@@ -29,11 +29,17 @@ SIDE_PORT = re.compile("metrics|prom|health")
 OWN_SLICES = {"endpointslice.kubernetes.io/managed-by": "endpointslice-controller.k8s.io"}
 
 
-def behind(subject: Subject, service: Obj) -> Finding | None:
-    """Returns why a Service that the subject sends to does not answer. Its load balancer is not on that way.
+def behind(subject: Subject, service: Obj, port: int | str | None = None) -> Finding | None:
+    """Returns why a Service that the subject sends to does not answer. Its load balancer and its other ports are not on that way.
 
     To be idle is no fault of a Service, but it is one to send there."""
-    findings = [each for each in subject.findings_of(SERVICES, service) if each.check != "load-balancer"]
+    ports: Sequence[Obj] = service["spec"].get("ports") or ()
+    others = tuple(_sending(service, each) for each in ports if port and port not in (each["port"], each.get("name")))
+    findings = [
+        each
+        for each in subject.findings_of(SERVICES, service)
+        if each.check != "load-balancer" and not (each.check == "ports" and each.reason.startswith(others))
+    ]
     found = first_cause(each._replace(result="failed") if each.check == "idle" else each for each in findings)
     return found and via(found, f"{subject} sends to Service {key_of(service).name}")
 
@@ -158,9 +164,13 @@ def _ports(subject: Subject) -> Iterator[Finding]:
             yield _declared(subject, index, pods)
 
 
+def _sending(service: Obj, port: Obj) -> str:
+    """Returns the words with which every finding about a port begins."""
+    return f"Service {key_of(service).name} sends port {port['port']} to {port['targetPort']}/{port['protocol']}"
+
+
 def _sends(subject: Subject, index: int) -> str:
-    port = subject.spec["ports"][index]
-    return f"{subject} sends port {port['port']} to {port['targetPort']}/{port['protocol']}"
+    return _sending(subject.obj, subject.spec["ports"][index])
 
 
 def _retarget(subject: Subject, index: int, target: int | str) -> str:
@@ -201,7 +211,19 @@ def listening(subject: Subject, index: int, pod: Obj, sockets: Sequence[Obj]) ->
         reason = f"{_sends(subject, index)}, but pod {name} listens on no such port"
         return Finding("failed", reason, mending.kubectl("logs", pod))
     reason = f"{_sends(subject, index)}, but pod {name} listens on {some(others)}"
-    return Finding("failed", reason, _retarget(subject, index, others[0]))
+    if meant := _meant_port(subject, port["protocol"], pod, others):
+        return Finding("failed", reason, _retarget(subject, index, meant))
+    return Finding("failed", reason, subject.kubectl("edit", f" # correct port {port['port']}, or take it out"))
+
+
+def _meant_port(subject: Subject, protocol: str, pod: Obj, open_ports: Sequence[int]) -> int | None:
+    """Picks an open port that the Service does not send to yet. In the node's network, one that is not declared may be anybody's."""
+    taken = {target_port(pod, each) for each in subject.spec["ports"] if each["protocol"] == protocol}
+    declared = {each["containerPort"] for each in declared_ports(pod)}
+    free = [
+        each for each in open_ports if each not in taken and (each in declared or not pod["spec"].get("hostNetwork"))
+    ]
+    return min(free, key=lambda each: each not in declared, default=None)
 
 
 def _declared(subject: Subject, index: int, pods: Sequence[Obj]) -> Finding:

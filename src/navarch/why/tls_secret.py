@@ -25,6 +25,7 @@ if TYPE_CHECKING:
     from cryptography import x509
 
 MANAGED_AS = "cert-manager.io/certificate-name"
+SEE_CERT_MANAGER = "kubectl get pods -A -l app.kubernetes.io/name=cert-manager"
 SOON_SECONDS = 14 * 86400
 
 

@@ -125,6 +125,7 @@ def test_alone_it_tells_each_cause_once(shop: Cluster) -> None:
     ]
     assert "3 things to mend in namespace default" in why(shop.kubeconfig, "")
     assert "Nothing is broken in namespace other" in why(shop.kubeconfig, "-n other")
+    assert "there is no namespace othre" in why(shop.kubeconfig, "-n othre", 1)
     everywhere = why(shop.kubeconfig, "-A")
     assert everywhere.index(CAUSE) < everywhere.index("waiting  Job later is suspended.")
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import pytest
 
 from navarch.client.resources import SERVICES
+from navarch.machinery.types import Obj
 from navarch.why.engine import Facts
 from navarch.why.service import listening
 from navarch.why.subject import Subject
@@ -15,7 +16,7 @@ SERVICE = {
     "metadata": METADATA,
     "spec": {"ports": [{"port": 80, "targetPort": 80, "protocol": "TCP"}]},
 }
-POD = {"kind": "Pod", "metadata": METADATA, "spec": {}, "status": {"podIPs": [{"ip": "192.0.2.7"}]}}
+POD = {"kind": "Pod", "metadata": METADATA, "spec": {"containers": [{}]}, "status": {"podIPs": [{"ip": "192.0.2.7"}]}}
 
 
 @pytest.mark.parametrize(
@@ -34,3 +35,19 @@ def test_a_port_is_judged_by_sockets(address: str, port: int, protocol: str, tol
     assert found.reason.endswith(told)
     assert remedy in found.remedy
     assert found.result == ("failed" if remedy else "ok")
+
+
+@pytest.mark.parametrize(
+    ("spec", "open_ports", "remedy"),
+    [
+        ({}, [80], "kubectl edit service/web"),
+        ({}, [80, 8443], '"value":8443'),
+        ({"hostNetwork": True}, [22, 80], "kubectl edit service/web"),
+        ({"hostNetwork": True, "containers": [{"ports": [{"containerPort": 8443}]}]}, [22, 8443], '"value":8443'),
+    ],
+)
+def test_a_port_is_not_sent_to_one_that_is_for_something_else(spec: Obj, open_ports: list[int], remedy: str) -> None:
+    ports = [{"port": each, "targetPort": each, "protocol": "TCP"} for each in (80, 443)]
+    subject = Subject(Facts(), SERVICES, {**SERVICE, "spec": {"ports": ports}}, 0, lambda resource, obj: ())
+    sockets = [{"address": "::", "port": each, "protocol": "TCP"} for each in open_ports]
+    assert remedy in listening(subject, 1, {**POD, "spec": {"containers": [{}], **spec}}, sockets).remedy

@@ -48,3 +48,15 @@
 - {name: a Certificate whose Secret is gone, steps: [*issuer, *done], ask: certificate/shop, cause: "*its Secret tls is not there.", remedy: "*"}
 - {name: an expired Secret follows to its issuer, steps: [*issuing, certificate: [tls, {until: -1}]], ask: secret/tls, cause: "*Issuer acme, which does not exist.", remedy: "*", finds: [expired at]}
 - {name: an Ingress follows to its Certificate, steps: [make: pod/web, service: web, *issuing, ingress: [shop, {host: shop.example.com, spec: {tls: [{secretName: tls}]}}]], ask: ingress/shop, cause: "*Issuer acme, which does not exist.", remedy: "*"}
+- {name: an Ingress that cert-manager has not seen, steps: [make: pod/web, service: web, *issuer, ingress: [shop, {host: shop.example.com, metadata: {annotations: {cert-manager.io/issuer: acme}}, spec: {tls: [{secretName: tls}]}}]], ask: ingress/shop, later: 60, cause: "*cert-manager has not made it.", remedy: kubectl get pods -A*}
+
+# A pod's Secret that something is to make.
+- pod: &pod {make: [pod/web, {pod: {nodeName: by-hand}}]}
+  lacks: &lacks {container: [pod/web, {state: {waiting: {reason: CreateContainerConfigError, message: 'secret "tls" not found'}}}]}
+  certgen: &certgen {args: [create, --secret-name=tls]}
+  open: &open {openAPIV3Schema: {type: object, x-kubernetes-preserve-unknown-fields: true}}
+  kind: &kind {apply: {apiVersion: apiextensions.k8s.io/v1, kind: CustomResourceDefinition, metadata: {name: externalsecrets.external-secrets.io}, spec: {group: external-secrets.io, scope: Namespaced, names: {kind: ExternalSecret, plural: externalsecrets}, versions: [{name: v1beta1, served: true, storage: true, schema: *open}]}}}
+- {name: a pod follows to its Certificate, steps: [*pod, *lacks, *issuing], ask: pod/web, cause: "*Issuer acme, which does not exist.", remedy: "*", finds: ["needs Secret tls, which Certificate shop is to make"]}
+- {name: a pod waits for the Job that makes its Secret, steps: [*pod, *lacks, make: [job/certgen, {container: *certgen, hollow: {run-seconds: inf}}]], ask: pod/web, result: waiting, cause: Job certgen is on its way*, remedy: "*"}
+- {name: a Job that is complete makes no Secret, steps: [*pod, *lacks, make: [job/certgen, {container: *certgen}]], ask: pod/web, cause: '*Secret "tls" not found.', remedy: kubectl create secret*}
+- {name: a pod follows to its ExternalSecret, steps: [*pod, *lacks, *kind, apply: {apiVersion: external-secrets.io/v1beta1, kind: ExternalSecret, metadata: {name: vault}, spec: {target: {name: tls}}}], ask: pod/web, cause: "*which ExternalSecret vault is to make.", remedy: kubectl describe externalsecret*}

@@ -626,3 +626,11 @@
   ask: pod/web
   cause: 'Init container proxy of pod web ends without an error and is started again and again: its command has to keep running.'
   remedy: 'change command in the manifest, then: kubectl replace --force -f FILE'
+
+- name: an image with a digest is loaded by its tag
+  steps:
+    - make: [pod/web, {pod: {nodeName: by-hand}, container: {image: "app:1@sha256:abc"}}]
+    - container: [pod/web, {state: {waiting: {reason: ErrImagePull, message: no such host}}}]
+  ask: pod/web
+  cause: '*the node cannot reach the registry.'
+  remedy: 'navarch image load app:1  # *without its digest'

@@ -98,3 +98,8 @@
 - {name: a password file that is missing, steps: [*web, *svc, ingress: [shop, {metadata: {annotations: {nginx.ingress.kubernetes.io/auth-type: basic, nginx.ingress.kubernetes.io/auth-secret: users}}}]], ask: ingress/shop, cause: "*all requests get 503*users*", remedy: "*"}
 - {name: an Ingress that no controller takes, steps: [*web, *svc, ingress: [shop, {address: false}]], ask: ingress/shop, later: 60, cause: "*navarch.io/ingress has not answered.", remedy: navarch status}
 - {name: an Ingress whose controller complains, steps: [*web, *svc, ingress: [shop, {address: false}], event: [ingress/shop, FailedDeployModel, no subnets]], ask: ingress/shop, cause: "*has no address: no subnets.", remedy: "*"}
+- {name: a class that came after the Ingress, steps: [*web, *svc, ingress: [shop, {address: false}], event: [ingress/shop, NoIngressController, there is no ingress class]], ask: ingress/shop, later: 60, cause: "*has not answered.", remedy: navarch status}
+- two: &two {service: [web, {ports: [{name: a, port: 80, targetPort: http}, {name: b, port: 443, targetPort: https}]}]}
+- {name: an Ingress is not concerned by another port, steps: [*http, *two, ingress: shop], ask: ingress/shop}
+- {name: an Ingress follows to its own port, steps: [*http, *two, ingress: [shop, {backend: {service: {name: web, port: {name: b}}}}]], ask: ingress/shop, cause: Service web sends port 443 *, remedy: "*"}
+- {name: an Ingress asks a cert-manager that is not there, steps: [*web, *svc, certificate: shoptls, ingress: [shop, {<<: *tls, metadata: {annotations: {cert-manager.io/cluster-issuer: acme}}}]], ask: ingress/shop, cause: "*which is not installed.", remedy: install cert-manager*}
