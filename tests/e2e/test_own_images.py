@@ -83,6 +83,25 @@ def test_a_build_whose_command_was_killed_ends_with_the_next(cluster: Cluster, t
     assert sorted(each.name for each in layout.builds.iterdir()) == ["cache", "storage"]
 
 
+def test_a_command_that_is_told_to_end_leaves_no_step_and_no_archive(cluster: Cluster, tmp_path: Path) -> None:
+    layout, where = cluster.config.layout, ["--name", cluster.name, *cluster.places]
+    (tmp_path / "Dockerfile").write_text("FROM busybox\nRUN echo begun && sleep 600\n")
+    with subprocess.Popen([BIN / "navarch", "image", "build", *where, tmp_path], stderr=subprocess.PIPE) as command:
+        assert command.stderr and b"begun\n" in command.stderr
+        command.terminate()
+        command.wait()
+        assert not processes.process(layout, processes.BUILDER)
+    assert sorted(each.name for each in layout.builds.iterdir()) == ["cache", "storage"]
+
+    with subprocess.Popen([BIN / "navarch", "image", "load", *where, "-"], stdin=subprocess.PIPE) as command:
+        assert command.stdin
+        command.stdin.write(bytes(1 << 20))  # more than a pipe holds, so the command is copying by now
+        command.stdin.flush()
+        assert list(layout.state.glob(".image-*"))
+        command.terminate()
+    assert not list(layout.state.glob(".image-*"))
+
+
 def test_an_image_comes_from_the_machines_store_or_a_pipe(
     cluster: Cluster, namespace: str, busybox: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

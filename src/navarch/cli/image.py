@@ -8,6 +8,7 @@ import pwd
 import re
 import shlex
 import shutil
+import signal
 import sys
 import tempfile
 from collections.abc import Generator, Sequence
@@ -54,6 +55,19 @@ def _nodes(what: str, name: str, state_root: Path, run_root: Path) -> list[NodeC
     if not processes.process(nodes[0].layout, processes.CONTAINERD):
         raise click.ClickException(f"cluster {nodes[0].layout.name} does not run; `navarch up` starts it")
     return nodes
+
+
+@contextmanager
+def _tidy_if_ended() -> Generator[None]:
+    """Lets `timeout` or a closed terminal end the command as Ctrl-C does: its archives go, and a build's step stops."""
+    numbers = [each for each in (signal.SIGTERM, signal.SIGHUP) if signal.getsignal(each) == signal.SIG_DFL]
+    for each in numbers:
+        signal.signal(each, lambda number, _: sys.exit(128 + number))
+    try:
+        yield
+    finally:
+        for each in numbers:
+            signal.signal(each, signal.SIG_DFL)
 
 
 def _whole(image: str, hint: str) -> str:
@@ -110,6 +124,7 @@ def load(name: str, state_root: Path, run_root: Path, kind: str | None, wanted: 
     ssh builder docker save my-app:1.0 | navarch image load -
     """
     nodes = _nodes("loading an image", name, state_root, run_root)
+    click.get_current_context().with_resource(_tidy_if_ended())
     layout = nodes[0].layout
     for source in wanted:
         if source == "-" or (os.path.exists(source) and not os.path.isdir(source)):
@@ -162,7 +177,7 @@ def build(
     given |= dict(each.split("=", 1) for each in arguments if "=" in each)
     options = (*(["--target", target] if target else []), *(["--no-cache"] if no_cache else []))
     order = Build(context=folder, dockerfile=file.absolute(), image=image, arguments=given, options=options)
-    with explained(), builder(nodes[0].layout) as buildah:
+    with _tidy_if_ended(), explained(), builder(nodes[0].layout) as buildah:
         own = registry.current(AdminApi.of_node(nodes[0])) if image.startswith("localhost:") else None
         pushed = own is not None and parse(image).registry == own.name
         ports = buildah.build(order, lambda text: click.echo(text, err=True), quiet)

@@ -13,7 +13,16 @@ from navarch.learn.lesson import find
 
 
 class LearnGroup(VerbGroup):
-    """Tells somebody who has left out the word `start` what to type."""
+    """Tells somebody who has left out the word `start`, or who may not use their own files, what to type."""
+
+    def invoke(self, ctx: click.Context) -> object:
+        try:
+            return super().invoke(ctx)
+        except PermissionError as error:
+            raise click.ClickException(
+                f"no permission: {error.filename or error.strerror}. The lessons need no root, but they write your progress "
+                "and your kubeconfig.\n  Make that yours, or name other places: export XDG_STATE_HOME=FOLDER KUBECONFIG=FILE"
+            ) from None
 
     def resolve_command(
         self, ctx: click.Context, args: list[str]

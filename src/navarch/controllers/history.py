@@ -99,8 +99,12 @@ def _sorted(value: Any) -> Any:
 
 
 def restored(owner: Obj, revision: Obj) -> Obj:
-    """The owner with the template of that revision."""
-    template = {k: v for k, v in revision["data"]["spec"]["template"].items() if k != "$patch"}
+    """Returns the owner with the template of that revision. A revision is a patch: one without a template changes nothing."""
+    match revision:
+        case {"data": {"spec": {"template": {"spec": dict()} as patch}}}:
+            template = {k: v for k, v in patch.items() if k != "$patch"}
+        case _:
+            return owner
     return {**owner, "spec": {**owner["spec"], "template": template}}
 
 

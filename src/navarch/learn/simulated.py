@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import select
 import shutil
 import socket
@@ -17,10 +18,16 @@ from navarch.machinery.types import Obj
 SOCKET, LOG, FOLDER = "socket", "log", "cluster"
 FORK, STOP, DONE = b"fork\n", b"stop\n", b"done\n"
 PATIENCE = 120.0
+LONGEST_PATH = 103 if sys.platform == "darwin" else 107
+"""The bytes that the path of a unix socket may have."""
 
 
 def fresh(home: Path) -> Obj:
     """Returns the kubeconfig of a cluster with six machines and nothing on them. Raises ClusterError."""
+    if not _fits(home):
+        raise ClusterError(
+            f"the path {home} is too long for the simulated cluster's socket. Name a shorter folder of your own: export XDG_STATE_HOME=FOLDER"
+        )
     if not _order(home, FORK):
         _start(home)
         if not _order(home, FORK):
@@ -29,9 +36,14 @@ def fresh(home: Path) -> Obj:
 
 
 def stop(home: Path) -> None:
-    _order(home, STOP)
+    if _fits(home):
+        _order(home, STOP)
     (home / SOCKET).unlink(missing_ok=True)
     shutil.rmtree(home / FOLDER, ignore_errors=True)
+
+
+def _fits(home: Path) -> bool:
+    return len(os.fsencode(home / SOCKET)) <= LONGEST_PATH
 
 
 def _order(home: Path, order: bytes) -> bool:

@@ -12,7 +12,7 @@ from tests.support.hollow import cluster, until
 from navarch.apiserver.server import ApiServer
 from navarch.client.interface import Resource
 from navarch.client.resources import EVENTS, PERSISTENT_VOLUME_CLAIMS, PODS, STATEFUL_SETS
-from navarch.controllers.history import REVISIONS
+from navarch.controllers.history import REVISIONS, new_revision, restored
 from navarch.controllers.statefulset.controller import Observed, StatefulSetController
 from navarch.controllers.statefulset.pods import new_pod
 from navarch.controlloop.plan import Create
@@ -144,6 +144,15 @@ async def test_an_update_goes_from_the_top_down_to_its_partition_and_back() -> N
         await until("all are as they were", lambda: settled(server, 3)() and set(images(server).values()) == {"a"})
         numbers = {r["metadata"]["name"]: r["revision"] for r in stored(server, REVISIONS).values()}
         assert numbers == {first: 3, status["updateRevision"]: 2}
+
+
+def test_a_revision_without_a_template_leaves_the_sets_own() -> None:
+    old, new = stateful_set(), stateful_set(**template("b"))
+    old["metadata"]["namespace"] = NS
+    back = restored(new, new_revision(old, "StatefulSet", 1, 0))
+    assert back["spec"]["template"]["spec"]["containers"][0]["image"] == "a"
+    for data in ({}, {"spec": None}, {"spec": {"template": "none"}}, {"spec": {"template": {}}}):
+        assert restored(new, {"data": data}) == new
 
 
 async def test_ordered_pods_wait_for_one_that_is_not_ready() -> None:

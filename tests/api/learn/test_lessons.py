@@ -139,6 +139,19 @@ def test_a_lesson_without_the_word_start_leads_to_it(learner: Learner) -> None:
     assert learner.learn("next").endswith("navarch learn start\n")
 
 
+def test_a_home_that_is_too_long_or_not_the_learners_is_named(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    def refuse(folder: Path) -> None:
+        raise PermissionError(13, "Permission denied", str(folder))
+
+    (home := tmp_path / ("long" * 30)).mkdir()
+    learner = Learner(home)
+    assert "Name a shorter folder" in learner.navarch("learn", "start")
+    assert "EKS" in learner.learn("start", "aws")
+    monkeypatch.setattr("navarch.learn.course.exclusively", refuse)
+    said = learner.navarch("learn", "start")
+    assert f"no permission: {home}" in said and "XDG_STATE_HOME" in said
+
+
 def test_stop_gives_the_context_back(learner: Learner) -> None:
     learner.learn("start", "users")
     assert "kubectl talks to work again" in learner.learn("stop")

@@ -33,6 +33,7 @@ from navarch.node.preload import IMPORT_SECONDS
 
 KEPT_SECONDS = 7 * 24 * 3600
 """How long the layers of an image that has lost its name are kept for other builds."""
+STOP_SECONDS = 10.0
 MOST_FILES = 1024 * 1024
 """The open files that buildah allows a step by default."""
 SHARED_CACHE = Path("/var/lib/containers")
@@ -75,7 +76,12 @@ class Builder:
         shown = subprocess.DEVNULL if quiet else sys.stderr
         with subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=shown, env=self._environment) as running:
             if started := Process.of(running.pid):
-                started.write(self._layout.run / f"{processes.BUILDER}.pid")
+                try:
+                    started.write(self._layout.run / f"{processes.BUILDER}.pid")
+                    running.wait()
+                except SystemExit:  # a signal for this process alone; Ctrl-C reaches buildah too
+                    started.stop(STOP_SECONDS)
+                    raise
         if running.returncode:
             raise ClusterError(f"{build.dockerfile} could not be built; the lines above say why")
         self._prune()
@@ -160,7 +166,7 @@ def builder(layout: MachineLayout) -> Generator[Builder]:
     subprocess.run([program("mount"), "--bind", layout.builds / "cache", SHARED_CACHE], check=True)
     with exclusively(layout.builds):
         if orphan := processes.process(layout, processes.BUILDER):  # of a command that was killed, like its files
-            orphan.stop(10.0)
+            orphan.stop(STOP_SECONDS)
         scratch = layout.builds / "scratch"
         remove_all(scratch)
         private_folder(scratch)
