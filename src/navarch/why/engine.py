@@ -96,7 +96,7 @@ class Facts:
         if path not in self.answers:
             raise _Missing(path)
         if isinstance(answer := self.answers[path], Unknown):
-            raise answer
+            raise Unknown(str(answer))
         return answer
 
     def get(self, resource: Resource, name: str, namespace: str = "") -> Obj | None:
@@ -142,7 +142,7 @@ def _answer(fetch: Fetch, path: str) -> Any:
     try:
         return fetch(path)
     except Unknown as unknown:
-        return unknown
+        return Unknown(str(unknown))  # a kept traceback would hold all facts until the collector comes
 
 
 def until_failure(findings: Iterable[Finding]) -> Iterator[Finding]:

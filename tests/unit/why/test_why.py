@@ -2,7 +2,10 @@
 
 from __future__ import annotations
 
-from navarch.why.engine import Facts, Finding, lines, run
+import gc
+import weakref
+
+from navarch.why.engine import Facts, Finding, Unknown, lines, run
 
 
 def test_checks_that_find_the_same_share_a_line() -> None:
@@ -18,3 +21,19 @@ def test_an_odd_object_spoils_one_check_and_not_the_answer() -> None:
     odd, following = run(checks, {"name": "web"}, Facts(), lambda path: None)
     assert (odd.result, following.result) == ("unknown", "failed")
     assert "cannot make sense" in odd.reason
+
+
+def test_facts_with_a_refusal_go_without_the_collector() -> None:
+    def refuse(path: str) -> None:
+        raise Unknown("it is hidden")
+
+    facts, was_on = Facts(), gc.isenabled()
+    gc.disable()
+    try:
+        (found,) = run({"secret": lambda facts: facts.at("/secret")}, facts, facts, refuse)
+        left = weakref.ref(facts)
+        del facts
+        assert (found.reason, left()) == ("it is hidden", None)
+    finally:
+        if was_on:
+            gc.enable()
