@@ -179,6 +179,11 @@ def test_custom_resources_that_are_not_well_are_on_the_map_though_no_column_tell
         with gateway_of(cluster) as gateway, viewing(browser, gateway.url) as page:
             troubles = page.locator(".troubles > li")
             expect(troubles).to_have_text([re.compile("argo.*This Ship is not Ready: water comes in", re.DOTALL)])
+            page.route(re.compile("unwell=true"), lambda route: route.abort())
+            with page.expect_event("requestfailed", lambda request: "unwell=true" in request.url):
+                page.evaluate("setInterval(() => document.dispatchEvent(new Event('visibilitychange')), 500)")
+            page.wait_for_event("requestfailed", lambda request: "unwell=true" in request.url)
+            assert "argo" in "".join(troubles.all_inner_texts())
+            page.unroute_all()
             client.apply(ship("argo", "True"))
-            page.evaluate("document.dispatchEvent(new Event('visibilitychange'))")
             expect(troubles).to_contain_text(["boat"])

@@ -34,7 +34,9 @@ export function follow(namespace, tell, signal) {
   async function ask(resource) {
     const { id, apiVersion, kind } = resource;
     const path = withQuery("/navarch/explain", { apiVersion, kind, namespace, unwell: true });
-    const answer = await request(path, { signal }).catch(() => ({ troubles: [] }));
+    const answer = await request(path, { signal }).catch((error) => ({ troubles: [], error }));
+    // A cluster that does not answer has mended nothing, and may be back by the next round.
+    if ([0, 502].includes(answer.error?.code)) return known.set(id, { ...known.get(id), due: Date.now() });
     known.set(id, { troubles: entriesOf(resource, answer), due: Date.now() + (answer.lookedAt ? 0 : EMPTY_MS) });
   }
 
