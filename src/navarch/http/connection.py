@@ -84,7 +84,7 @@ class HttpConnection(asyncio.Protocol):
         self._expect(self.server.limits.header_seconds)
 
     def connection_lost(self, exc: Exception | None) -> None:
-        self._lost = True
+        self._lost, self._parser, self._stream = True, None, None  # or their cycles would wait for the collector
         self.server.connections.discard(self)
         self.server.hold(self, -self.held)
         self._outgoing.clear()
@@ -350,7 +350,7 @@ class HttpConnection(asyncio.Protocol):
 
     def _begin_stream(self, request: Request, response: Response, keep: bool) -> None:
         assert response.stream
-        self._chunked = self._parser.get_http_version() != "1.0"
+        self._chunked = self._lost or self._parser.get_http_version() != "1.0"
         keep = keep and self._chunked
         framing = b"Transfer-Encoding: chunked\r\n" if self._chunked else b""
         self._send(header_block(response, self.server.date(), keep, framing))

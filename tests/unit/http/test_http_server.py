@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import asyncio
+import gc
 import gzip
 import http.client
+import weakref
 from collections.abc import AsyncIterator, Callable
 from typing import Any
 
@@ -263,6 +265,21 @@ async def test_the_producer_learns_that_the_peer_is_gone(server: Server) -> None
     client.writer.transport.abort()
     await until("it has heard", lambda: GONE)
     assert GONE == ["endless"]
+
+
+@pytest.mark.parametrize("path", ["/echo", "/later", "/endless"])
+async def test_a_closed_connection_is_freed_without_the_collector(server: Server, path: str) -> None:
+    """A server's collector runs seldom, and does not see the buffers of TLS that a connection holds."""
+    client = await Client.to(server)
+    client.writer.write(f"GET {path} HTTP/1.1\r\n\r\n".encode())
+    await client.reader.readuntil(b"\r\n\r\n")
+    gc.disable()
+    try:
+        connections = weakref.WeakSet(server.connections)
+        client.writer.transport.abort()
+        await until("it is freed", lambda: not connections)
+    finally:
+        gc.enable()
 
 
 async def test_large_answers_arrive_whole_and_compressed_when_asked(server: Server) -> None:
