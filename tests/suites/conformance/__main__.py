@@ -14,6 +14,7 @@ import tempfile
 from collections import Counter
 from collections.abc import Iterator
 from pathlib import Path
+from typing import Any
 
 from tests.support.harness import BIN, Cluster, Network, build_archives, new_cluster, run
 from tests.support.hosts import Host
@@ -38,6 +39,8 @@ STAGES = {
 PROCESSES = int(os.environ.get("NAVARCH_SUITE_PROCESSES", "8"))
 """So many tests run at once. Most of their time is waiting."""
 HOURS = 6
+Spec = dict[str, Any]
+"""One test in ginkgo's report."""
 
 
 def make_stand_ins(folder: Path) -> None:
@@ -113,22 +116,31 @@ def neighbour(cluster: Cluster) -> Host:
     return client
 
 
-def test(cluster: Cluster, folder: Path, focus: str, skip: str) -> Path:
-    """Runs the tests, with their output on ours; returns ginkgo's report."""
-    report = folder / "report.json"
+def test(cluster: Cluster, folder: Path, focus: str, skip: str) -> list[Spec]:
+    """Runs the tests, with their output on ours; returns what ginkgo reports of each.
+
+    Disruptive ones run last and alone: deleting the API server's pod does restart it here."""
+    with neighbour(cluster).entered():
+        return [
+            *ginkgo(cluster, folder, focus, skip, f"--procs={PROCESSES}", "--label-filter=!Disruptive"),
+            *ginkgo(cluster, folder, focus, skip, "--procs=1", "--label-filter=Disruptive"),
+        ]
+
+
+def ginkgo(cluster: Cluster, folder: Path, focus: str, skip: str, *options: str) -> list[Spec]:
     command = [
-        str(folder / "ginkgo"), f"--procs={PROCESSES}", f"--focus={focus}", *([f"--skip={skip}"] if skip else []),
+        str(folder / "ginkgo"), *options, f"--focus={focus}", *([f"--skip={skip}"] if skip else []),
         f"--timeout={HOURS}h", "--no-color", "--silence-skips", "--json-report=report.json", f"--output-dir={folder}", str(folder / "e2e.test"), "--",
         "--provider=skeleton", "--num-nodes=3", "--dump-logs-on-failure=false", f"--kubeconfig={cluster.kubeconfig}", f"--kubectl-path={BIN}/kubectl",
     ]  # fmt: skip
-    with neighbour(cluster).entered():
-        subprocess.run(command, env=cluster.environment, check=False, timeout=HOURS * 3600)
-    return report
+    report = folder / "report.json"
+    report.unlink(missing_ok=True)
+    subprocess.run(command, env=cluster.environment, check=False, timeout=HOURS * 3600)
+    return [spec for suite in json.loads(report.read_text()) for spec in suite["SpecReports"] or ()]
 
 
-def summary(report: Path) -> tuple[str, bool]:
+def summary(specs: list[Spec]) -> tuple[str, bool]:
     """The results in Markdown, and whether all passed."""
-    specs = [spec for suite in json.loads(report.read_text()) for spec in suite["SpecReports"] or ()]
     chosen = [
         spec for spec in specs if spec["LeafNodeType"] == "It" and (spec["State"] == "passed" or "Failure" in spec)
     ]
@@ -160,6 +172,8 @@ def main() -> None:
                 cluster.kubectl("label", "node", node.name, f"topology.kubernetes.io/zone=zone-{node.layout.number}")
             # Upstream leaves such a node out of topology hints, and its test takes for granted that no pod runs there.
             cluster.kubectl("label", "node", cluster.config.node_name, "node-role.kubernetes.io/control-plane-")
+            # Another test takes for granted that a cluster begins without a default IngressClass.
+            cluster.kubectl("annotate", "ingressclass", "navarch", "ingressclass.kubernetes.io/is-default-class-")
             for path in prepared:
                 cluster.navarch("image", "load", str(path), timeout=600)
             text, passed = summary(test(cluster, folder, focus or CONFORMANCE, skip))
