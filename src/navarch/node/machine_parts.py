@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import logging
 import signal
 import time
 from collections.abc import AsyncIterator, Callable, Iterator, Sequence
@@ -21,6 +22,8 @@ from navarch.node import part_log
 from navarch.node.layout import MachineLayout
 from navarch.node.part_status import NODE, Place, Seen, place_of
 
+log = logging.getLogger(__name__)
+SUPERVISOR_FILE = "supervisor.pid"
 USE_SECONDS = 2.0
 STOP_SECONDS = 20.0
 PROBE_SECONDS, ANSWER_SECONDS = 10.0, 5.0
@@ -92,12 +95,17 @@ class MachineParts:
                     yield place, known._replace(lives=False)
 
     async def restart(self, place: Place, run: str) -> None:
-        """Ends a run, unless it is over: alone where the part can do that, and else with its process."""
+        """Ends a run, unless it is over: alone where the part can do that, and else with its process.
+
+        Only the supervisor starts a process, so none is ended while that is gone."""
         seen, folder = self.seen.get(place), self._layout.run
         if seen and seen.id == run:
             answers = seen.main and not seen.hangs
             if not (answers and await parts.ask(folder, place.process, f"restart {place.part}", parts.RESTART_SECONDS)):
-                await _end(seen.process, place.process == NODE)
+                if Process.read(folder / SUPERVISOR_FILE):
+                    await _end(seen.process, place.process == NODE)
+                else:
+                    log.warning("%s is not restarted: the supervisor does not run; `navarch up` starts it", place.part)
             self._look()
 
     # -- for the kubelet

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import signal
 import socket
 import subprocess
@@ -85,8 +86,9 @@ async def node(server: ApiServer, folder: Path) -> AsyncGenerator[Any]:
 
 
 def record(folder: Path, pid: int, run: Run) -> None:
-    process = Process.of(pid)
-    assert process
+    process, supervisor = Process.of(pid), Process.of(os.getpid())
+    assert process and supervisor
+    supervisor.write(folder / "supervisor.pid")
     config_file.write(folder / "control-plane-2.parts", Record(process, {"kube-apiserver": run}))
     process.write(folder / "control-plane-2.pid")
 
@@ -169,6 +171,20 @@ async def test_a_deleted_mirror_ends_its_process_unless_it_went_with_its_node(
 
         await server.system.delete(PODS, MIRROR, SYSTEM)
         await until("the process has ended", lambda: plane.poll() is not None)
+
+
+@on_linux
+async def test_a_deleted_mirror_ends_no_process_that_nobody_would_start_again(
+    server: ApiServer, plane: subprocess.Popen[bytes], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(part_pods, "PAUSE_SECONDS", 0.0)
+    record(tmp_path, plane.pid, Run(1, 0.0, ready=True))
+    Process(os.getpid(), "0").write(tmp_path / "supervisor.pid")  # of one that was killed
+    async with node(server, tmp_path):
+        first = await until("it is shown", lambda: shown(mirror(server)) and mirror(server)["metadata"]["uid"])
+        await server.system.delete(PODS, MIRROR, SYSTEM)
+        await until("it is back", lambda: shown(mirror(server)) and mirror(server)["metadata"]["uid"] != first)
+        assert plane.poll() is None
 
 
 @on_linux
