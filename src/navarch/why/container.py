@@ -9,6 +9,7 @@ from urllib.parse import quote, urlencode
 
 from navarch.api.objects import controller_of, is_terminal, labels_of, time_of
 from navarch.client.resources import CONFIG_MAPS, PODS, SECRETS
+from navarch.machinery.image_names import normalised
 from navarch.machinery.patterns import compiled
 from navarch.machinery.tables import duration
 from navarch.machinery.trees import get
@@ -47,6 +48,8 @@ PULLS = (
 NO_PROGRAM = compiled(r"(?i)executable file [`'\"]?.*not found|no such file or directory")
 MISSING = compiled(r'(configmap|secret) "([^"]+)" not found')
 MISSING_KEY = compiled(r"couldn't find key (\S+) in (ConfigMap|Secret) [^/\s]*/(\S+)")
+FEW_BYTES = re.compile(r"[1-9][0-9]{0,3}m?")
+"""An amount of memory in which no program runs: 128 and 128m, where 128Mi was meant."""
 STARTING = ("", "ContainerCreating", "PodInitializing")
 PATIENCE_SECONDS = 30
 """A container without a probe gets ready well within this."""
@@ -104,6 +107,8 @@ class Container(NamedTuple):
 def explain(container: Container) -> Finding | None:
     """Returns how a container is; None where it only waits for its turn."""
     state, last = container.status.get("state") or {}, get(container.status, "lastState", "terminated")
+    if found := _few_bytes(container):
+        return found
     if (ended := state.get("terminated")) is not None:
         if container.init and container.restarts and is_terminal(container.pod.obj):  # a sidecar, however it took that
             return Finding("ok", f"{container} was stopped with its pod")
@@ -130,14 +135,23 @@ def _lasted(run: Obj) -> float:
 # -- it does not start
 
 
+def _few_bytes(container: Container) -> Finding | None:
+    """Finds a limit of memory with a wrong unit. Runtimes fail at it in many ways, and none names the unit."""
+    limit, state = str(get(container.spec, "resources", "limits", "memory")), container.status.get("state")
+    if not state or "running" in state or get(state, "terminated", "exitCode") == 0 or not FEW_BYTES.fullmatch(limit):
+        return None
+    unit = "thousandths of a byte" if limit.endswith("m") else "bytes"
+    said = f"{container} cannot start: its limit of memory is {limit}, which means {unit}; megabytes are written Mi"
+    return Finding("failed", said, container.edit("resources.limits.memory"))
+
+
 def _kept_waiting(container: Container, reason: str, message: str) -> Finding:
     image, describe = container.spec.get("image", ""), container.pod.kubectl("describe")
     if reason in ("ErrImagePull", "ImagePullBackOff"):
         return _not_pulled(container, message)
     if reason == "InvalidImageName":
-        return Finding(
-            "failed", f"{container} cannot start: {image} is no valid name of an image", container.set_image()
-        )
+        said = f"{container} cannot start: {image} is no valid name of an image"
+        return Finding("failed", said + ", since it has capital letters" * _only_capitals(image), container.set_image())
     if reason == "ErrImageNeverPull" and "cannot be made" not in message:
         said = f"{container} cannot start: image {image} is not on the node, and its imagePullPolicy is Never"
         return Finding("failed", said, _load(image))
@@ -154,6 +168,15 @@ def _kept_waiting(container: Container, reason: str, message: str) -> Finding:
         return found
     said = f"{container} cannot start: {reason}: {brief(message)}".removesuffix(": ")
     return Finding("failed", said, describe, [message] if message not in said else [])
+
+
+def _only_capitals(image: str) -> bool:
+    """Returns whether an invalid name of an image would be valid in small letters."""
+    try:
+        normalised(image.lower())
+    except ValueError:
+        return False
+    return image != image.lower()
 
 
 def _load(image: str) -> str:

@@ -9,7 +9,7 @@ from itertools import zip_longest
 from typing import Any
 
 from navarch.api.objects import condition_of, controller_of, created_at, is_deleting, is_ready, is_terminal, time_of
-from navarch.client.resources import NODES, PERSISTENT_VOLUME_CLAIMS
+from navarch.client.resources import DAEMON_SETS, JOBS, NODES, PERSISTENT_VOLUME_CLAIMS, REPLICA_SETS, STATEFUL_SETS
 from navarch.controllers.volume_protection import claims_of
 from navarch.machinery.patterns import compiled
 from navarch.machinery.trees import get
@@ -35,6 +35,7 @@ START_FAILURES = {
     "Failed": "its node cannot prepare it",
 }
 """The reasons of events about a pod whose status says only ContainerCreating."""
+OWNERS = {"ReplicaSet": REPLICA_SETS, "StatefulSet": STATEFUL_SETS, "DaemonSet": DAEMON_SETS, "Job": JOBS}
 VOLUME_KEY = compiled(r'volume "([^"]+)".*references non-existent (?:config|secret) key: (\S+)')
 
 
@@ -120,9 +121,19 @@ def _node_trouble(pod: Subject) -> Finding | None:
     with suppress(Unknown):
         if (found := pod.facts.get(NODES, name)) is not None:
             return node.not_ready(found)
-        remedy = pod.kubectl("delete", "--force") if controller_of(pod.obj) else "kubectl get nodes"
-        return Finding("failed", f"pod {pod.name} is on node {name}, and there is no such node", remedy)
+        return Finding("failed", f"pod {pod.name} is on node {name}, and there is no such node", _off_its_node(pod))
     return None
+
+
+def _off_its_node(pod: Subject) -> str:
+    """Returns the remedy for a node that is not there. Deleting the pod is none where its template names that node."""
+    if not (owner := controller_of(pod.obj)):
+        return "kubectl get nodes"
+    with suppress(Unknown):
+        found = pod.facts.get(OWNERS[owner["kind"]], owner["name"], pod.namespace) if owner["kind"] in OWNERS else None
+        if get(found, "spec", "template", "spec", "nodeName") == pod.spec["nodeName"]:
+            return next(_containers_of(pod)).edit("nodeName")
+    return pod.kubectl("delete", "--force")
 
 
 def _unscheduled(pod: Subject, scheduling: Obj) -> Finding:

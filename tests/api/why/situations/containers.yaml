@@ -102,6 +102,22 @@
   cause: Container app of pod web was killed for using more than its limit of 64Mi of memory (OOMKilled).
   remedy: 'change resources.limits.memory in the manifest, then: kubectl replace --force -f FILE'
 
+- name: a limit of memory with m for Mi
+  steps:
+    - make: [deployment/web, {pod: {nodeName: by-hand}, container: {resources: {limits: {memory: 128m}}}}]
+    - container: [pod/web-*, {<<: *backing-off, lastState: {terminated: {exitCode: 137, reason: OOMKilled}}}]
+  ask: deployment/web
+  cause: '*cannot start: its limit of memory is 128m, which means thousandths of a byte; megabytes are written Mi.'
+  remedy: 'kubectl edit deployment/web -n $ns  # resources.limits.memory'
+
+- name: a limit of memory without a unit
+  steps:
+    - make: [pod/web, {pod: {nodeName: by-hand}, container: {resources: {limits: {memory: 512}}}}]
+    - container: [pod/web, {state: {waiting: {reason: ContainerCreating}}}]
+  ask: pod/web
+  cause: '*cannot start: its limit of memory is 512, which means bytes; megabytes are written Mi.'
+  remedy: 'change resources.limits.memory in the manifest, then: kubectl replace --force -f FILE'
+
 - name: out of memory without a limit
   steps:
     - *web
@@ -296,7 +312,15 @@
     - make: [pod/web, {pod: {nodeName: by-hand}, container: {image: "App:1"}}]
     - container: [pod/web, {state: {waiting: {reason: InvalidImageName, message: 'couldn''t parse image name'}}}]
   ask: pod/web
-  cause: 'Container app of pod web cannot start: App:1 is no valid name of an image.'
+  cause: 'Container app of pod web cannot start: App:1 is no valid name of an image, since it has capital letters.'
+  remedy: kubectl set image pod/web -n $ns app=IMAGE
+
+- name: a name of an image that small letters would not mend
+  steps:
+    - make: [pod/web, {pod: {nodeName: by-hand}, container: {image: "App::1"}}]
+    - container: [pod/web, {state: {waiting: {reason: InvalidImageName}}}]
+  ask: pod/web
+  cause: 'Container app of pod web cannot start: App::1 is no valid name of an image.'
   remedy: kubectl set image pod/web -n $ns app=IMAGE
 
 - name: a ConfigMap for variables is missing

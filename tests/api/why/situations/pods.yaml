@@ -220,6 +220,22 @@
   cause: Pod web is on node gone, and there is no such node.
   remedy: kubectl get nodes
 
+- name: its template names a node that is not there
+  steps:
+    - make: [deployment/web, {pod: {nodeName: minikube}}]
+  ask: deployment/web
+  cause: Pod web-* is on node minikube, and there is no such node.
+  remedy: 'kubectl edit deployment/web -n $ns  # nodeName'
+
+- name: its template no longer names the node that is not there
+  steps:
+    - make: [replicaset/web, {pod: {nodeName: minikube}}]
+    - wait: [pod/web-*, {spec: {nodeName: minikube}}]
+    - patch: [replicaset/web, {spec: {template: {spec: {nodeName: null}}}}]
+  ask: replicaset/web
+  cause: Pod web-* is on node minikube, and there is no such node.
+  remedy: kubectl delete pod/web-* -n $ns --force
+
 - name: on a silent node
   steps:
     - *node
