@@ -64,6 +64,15 @@ def test_the_clusters_own_parts_stand_apart_from_applications(cluster: Cluster, 
     expect(page.locator(".box .parts")).to_have_count(0)
 
 
+def test_no_pods_are_suggested_for_a_namespace_that_is_gone(cluster: Cluster, visit: Visit) -> None:
+    cluster.client.create({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "learn-abcde"}})
+    page = visit(cluster)
+    page.get_by_role("combobox", name="Namespace").select_option("learn-abcde")
+    expect(page.locator(".map .notice")).to_contain_text("--replicas=2 -n learn-abcde")
+    cluster.client.delete("namespaces", "learn-abcde")
+    expect(page.locator(".map .notice")).to_contain_text("Choose another at the top of the page. Learn leads to")
+
+
 def test_each_trouble_is_told_once_with_its_why_and_goes_when_it_is_mended(cluster: Cluster, visit: Visit) -> None:
     page = visit(cluster, color_scheme="dark")
     troubles = page.get_by_role("region", name="Not well").locator(".troubles > li")

@@ -188,6 +188,14 @@ def test_a_namespace_is_deleted_only_after_its_name_is_typed(cluster: Cluster, v
     expect(page.get_by_text("There is no such Namespace")).to_be_visible()
 
 
+def test_a_node_shows_its_taints(cluster: Cluster, visit: Visit) -> None:
+    taints = [{"key": "gpu", "value": "yes", "effect": "NoSchedule"}, {"key": "old", "effect": "NoExecute"}]
+    cluster.client.create(made("Node", "special", spec={"taints": taints}))
+    page = visit(cluster, "/object/nodes/-/special")
+    expect(page.locator("dt:text-is('Taints') + dd .chip")).to_contain_text(["gpu=yes:NoSchedule", "old:NoExecute"])
+    cluster.client.delete("nodes", "special")
+
+
 def test_a_secrets_values_are_on_no_tab_until_they_are_asked_for(cluster: Cluster, visit: Visit) -> None:
     old, new = (base64.b64encode(text).decode() for text in (b"first-password", b"second-password"))
     secret = made("Secret", "login", data={"password": old, "k" * 200: old})

@@ -193,6 +193,18 @@ function useCustomTroubles(drawn) {
   return known.space === space ? known.found : [];
 }
 
+/** Says how to start pods; or else that the chosen namespace is gone, as that of a lesson is after the next start. */
+function Empty() {
+  const space = useShared(namespace);
+  const spaces = useLive(resourceNamed("namespaces"), { table: true });
+  const takesPods = ({ metadata, cells }) => metadata.name === space && cells[1] !== "Terminating";
+  if (space && spaces.loaded && !spaces.error && !spaces.items.some(takesPods))
+    return html`<p class="notice">Namespace ${space} is not in this cluster, or is being deleted. Choose another at the top of the page.
+      ${space.startsWith("learn-") && html` <a href="#/learn">Learn</a> leads to your present lesson.`}</p>`;
+  const first = `kubectl create deployment web --image=nginx --replicas=2${space && ` -n ${space}`}`;
+  return html`<div class="notice row">Nothing of yours runs here yet. This starts two pods: <${Command} text=${first} /></div>`;
+}
+
 export function MapPage() {
   const map = useMap();
   const unwell = [...map.troubles, ...useCustomTroubles(map.list.loaded)].sort((a, b) => rank(a.health) - rank(b.health));
@@ -203,14 +215,9 @@ export function MapPage() {
   const heading = html`<div class="row heading"><h1>Map</h1>${loaded && !error && html`<${Summary} nodes=${map.nodes} pods=${map.pods} />`}</div>`;
   if (!loaded || error)
     return html`<div class="stack">${heading}${error ? html`<${Refused} resource=${resource} error=${error} />` : html`<p class="empty">Loading…</p>`}</div>`;
-  const first = `kubectl create deployment web --image=nginx --replicas=2${namespace.value && ` -n ${namespace.value}`}`;
   return html`<div class="stack map">
     ${heading} ${unwell.length > 0 && html`<${Troubles} found=${unwell} />`}
-    ${
-      !unwell.length &&
-      map.pods.every((pod) => isClusters(pod) && !namespace.value) &&
-      html`<div class="notice row">Nothing of yours runs here yet. This starts two pods: <${Command} text=${first} /></div>`
-    }
+    ${!unwell.length && map.pods.every((pod) => isClusters(pod) && !namespace.value) && html`<${Empty} />`}
     <div class="plan">
       <${Ways} ways=${map.ways} ...${{ shown, pinned, setPointed, setPinned }} />
       <${Nodes} found=${map.boxes} lit=${shown?.pods && new Set(shown.pods)} named=${map.pods.length <= NAMED_PODS} />

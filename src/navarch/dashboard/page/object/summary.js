@@ -24,7 +24,8 @@ function Details({ resource, object, table: { items, columns } }) {
   const chips = (texts) => texts?.length > 0 && html`<span class="chips">${texts.map((text) => html`<span class="chip">${text}</span>`)}</span>`;
   const node = (name) => html`<${Link} to=${{ apiVersion: "v1", kind: "Node", metadata: { name } }} />`;
   const shown = ([name, cell]) => [name, name === "Node" && object.kind === "Pod" ? node(cell) : name === "Selector" && cell ? chips(String(cell).split(/,(?![^(]*\))/)) : cell];
-  const facts = [...cells.map(shown), ["Created", html`<${Ago} time=${creationTimestamp} />`], ["Labels", chips(Object.entries(labels).map((pair) => pair.join("=")))], ["Finalizers", chips(finalizers)]];
+  const taints = resource.id === "nodes" ? object.spec?.taints?.map(({ key, value, effect }) => `${key}${value ? `=${value}` : ""}:${effect}`) : [];
+  const facts = [...cells.map(shown), ["Created", html`<${Ago} time=${creationTimestamp} />`], ["Taints", chips(taints)], ["Labels", chips(Object.entries(labels).map((pair) => pair.join("=")))], ["Finalizers", chips(finalizers)]];
   const annotations = Object.entries(object.metadata.annotations ?? {}).filter(([name]) => !repeatsObject(name));
   return html`<${Card} title="Details">
     <${Facts} facts=${facts} />
