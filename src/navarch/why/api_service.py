@@ -35,12 +35,14 @@ def _available(subject: Subject) -> Iterator[Finding]:
 def _service(subject: Subject, remote: Remote) -> Finding | None:
     name = f"Service {remote.namespace}/{remote.service}"
     if not (found := subject.facts.get(SERVICES, remote.service, remote.namespace)):
-        details = ["delete it only if its server was removed for good; else install that again"]
+        details = mending.careful("delete it only if its server was removed for good; else install that again")
         return Finding("failed", f"{subject} needs {name}, which does not exist", subject.kubectl("delete"), details)
     ports: list[int] = [each["port"] for each in found["spec"].get("ports") or ()]
     if ports and remote.port not in ports and found["spec"]["type"] == "ClusterIP":
         reason = f"{subject} sends to port {remote.port} of {name}, which has only {some(ports)}"
-        return Finding("failed", reason, mending.merge(subject.obj, {"spec": {"service": {"port": ports[0]}}}))
+        if not (meant := service.main_port(found["spec"]["ports"])):
+            return Finding("failed", reason, subject.kubectl("edit", " # service.port"))
+        return Finding("failed", reason, mending.merge(subject.obj, {"spec": {"service": {"port": meant}}}))
     return service.behind(subject, found, remote.port)
 
 

@@ -10,6 +10,7 @@ from navarch.api.objects import condition_of, time_of
 from navarch.controllers.certificates.signer import SIGNERS, judged
 from navarch.why import generic
 from navarch.why.engine import Finding
+from navarch.why.mending import careful
 from navarch.why.subject import Checks, Subject, brief
 from navarch.why.tls_secret import chain_of, untimely
 from navarch.why.words import nearest
@@ -31,7 +32,7 @@ def _request(subject: Subject) -> Iterator[Finding]:
     elif not approved:
         name = f"csr/{subject.name}" if subject.name.startswith("-") else subject.name  # else it would be an option
         remedy = f"kubectl certificate approve {shlex.quote(name)}"
-        yield Finding("failed", f"nobody has approved {subject}", remedy, [_asks_for(subject)])
+        yield Finding("failed", f"nobody has approved {subject}", remedy, careful(_asks_for(subject)))
     else:
         like = nearest(signer, list(SIGNERS)) if signer not in SIGNERS else ""
         remedy = f"make a new request for the signer {like}" if like else f"start the controller that signs as {signer}"

@@ -37,7 +37,12 @@ def _deletion(subject: Subject) -> Iterator[Finding]:
             return
         reason = f"{subject} was deleted, but stays while pod {some(staying)} uses it"
         remedy = f"kubectl delete pod {' '.join(staying[:20])} -n {subject.namespace}"
-        yield Finding("failed", reason, remedy, ["the claim goes then, and its data too unless its volume is retained"])
+        yield Finding(
+            "failed",
+            reason,
+            remedy,
+            mending.careful("the claim goes then, and its data too unless its volume is retained"),
+        )
     else:
         yield from generic.deletion(subject)
 

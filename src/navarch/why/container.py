@@ -8,13 +8,14 @@ from typing import NamedTuple
 from urllib.parse import quote, urlencode
 
 from navarch.api.objects import controller_of, is_terminal, labels_of, time_of
-from navarch.client.resources import CONFIG_MAPS, PODS, SECRETS
+from navarch.client.resources import CONFIG_MAPS, DAEMON_SETS, JOBS, PODS, REPLICA_SETS, SECRETS, STATEFUL_SETS
 from navarch.machinery.image_names import normalised
 from navarch.machinery.patterns import compiled
 from navarch.machinery.tables import duration
 from navarch.machinery.trees import get
 from navarch.machinery.types import Obj, key_of
 from navarch.why.engine import Finding, Unknown
+from navarch.why.mending import remake
 from navarch.why.secret_makers import not_made
 from navarch.why.subject import Subject, brief, last_seen
 from navarch.why.words import MOST_NAMES, counted, nearest_or_longer, some, word
@@ -53,6 +54,15 @@ FEW_BYTES = re.compile(r"[1-9][0-9]{0,3}m?")
 STARTING = ("", "ContainerCreating", "PodInitializing")
 PATIENCE_SECONDS = 30
 """A container without a probe gets ready well within this."""
+OWNERS = {"ReplicaSet": REPLICA_SETS, "StatefulSet": STATEFUL_SETS, "DaemonSet": DAEMON_SETS, "Job": JOBS}
+
+
+def owner_of(pod: Subject) -> Obj | None:
+    """Returns the workload that controls a pod; None where there is none, or it cannot be seen."""
+    with suppress(Unknown):
+        if (owner := controller_of(pod.obj)) and owner["kind"] in OWNERS:
+            return pod.facts.get(OWNERS[owner["kind"]], owner["name"], pod.namespace)
+    return None
 
 
 class Container(NamedTuple):
@@ -82,13 +92,13 @@ class Container(NamedTuple):
     def edit(self, field: str) -> str:
         if self.template:
             return f"kubectl edit {self.template}  # {field}"
-        return f"change {field} in the manifest, then: kubectl replace --force -f FILE"
+        return remake(owner_of(self.pod) or self.pod.obj, f"change {field}")
 
     def logs(self, previous: bool = False) -> str:
         return f"kubectl logs {self.pod.name} -n {self.pod.namespace} -c {self.spec['name']}{' --previous' * previous}"
 
     def set_image(self) -> str:
-        if not self.template and controller_of(self.pod.obj):
+        if not self.template and (controller_of(self.pod.obj) or is_terminal(self.pod.obj)):
             return self.edit("the image")
         where = self.template or f"pod/{self.pod.name} -n {self.pod.namespace}"
         return f"kubectl set image {where} {self.spec['name']}=IMAGE"

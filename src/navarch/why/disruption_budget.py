@@ -5,12 +5,13 @@ from __future__ import annotations
 from collections.abc import Iterator
 from contextlib import suppress
 
-from navarch.api.objects import condition_of, is_active, labels_of, selects
+from navarch.api.objects import condition_of, controller_of, is_active, labels_of, selects
 from navarch.client.resources import DISRUPTION_BUDGETS
 from navarch.machinery.selectors import from_label_selector
 from navarch.machinery.types import key_of
 from navarch.why import workloads
 from navarch.why.engine import Finding, Unknown
+from navarch.why.mending import careful
 from navarch.why.operators import well_owner
 from navarch.why.selection import templates
 from navarch.why.subject import Checks, Subject, brief
@@ -41,7 +42,10 @@ def _pods(budget: Subject) -> Iterator[Finding]:
             names = sorted((budget.name, key_of(other).name))
             if names[0] != names[1] and any(selects(other["spec"].get("selector"), labels_of(pod)) for pod in pods):
                 said = f"budgets {' and '.join(names)} have the same pods, and a pod with two cannot be evicted"
-                yield Finding("failed", said, f"kubectl delete poddisruptionbudget/{names[1]} -n {budget.namespace}")
+                remedy = f"kubectl delete poddisruptionbudget/{names[1]} -n {budget.namespace}"
+                yield Finding(
+                    "failed", said, remedy, careful(f"pods that only {names[1]} selects are then without one")
+                )
 
 
 def _evictions(budget: Subject) -> Iterator[Finding]:
@@ -60,8 +64,7 @@ def _evictions(budget: Subject) -> Iterator[Finding]:
     elif expected and status.get("desiredHealthy", 0) >= expected:
         field = "minAvailable" if "minAvailable" in budget.spec else "maxUnavailable"
         said = f"{who} lets no pod be evicted, so a drain never ends: its {field} is {budget.spec.get(field)}"
-        remedy = budget.kubectl("patch", """-p '{"spec":{"minAvailable":null,"maxUnavailable":1}}'""")
-        yield Finding("failed", f"{said}, with {counted(expected, 'pod')}", remedy)
+        yield _all_wanted(budget, f"{said}, with {counted(expected, 'pod')}", expected)
     elif expected:
         said = f"{who} lets no pod be evicted until more are ready: {status.get('currentHealthy', 0)} of {expected} are"
         yield Finding("waiting", said, budget.kubectl("get", "--watch"))
@@ -69,6 +72,15 @@ def _evictions(budget: Subject) -> Iterator[Finding]:
     elif budget.spec.get("selector") is not None and workloads.selected(budget):
         said = f"{who} lets no pod be evicted: its pods have no controller that says how many there should be"
         yield Finding("failed", said, budget.kubectl("edit", " # give minAvailable as a number"))
+
+
+def _all_wanted(budget: Subject, said: str, expected: int) -> Finding:
+    with suppress(Unknown):
+        if not all(map(controller_of, workloads.selected(budget))):  # maxUnavailable counts by their controller
+            remedy = budget.kubectl("patch", f"""-p '{{"spec":{{"minAvailable":{expected - 1}}}}}'""")
+            return Finding("failed", said, remedy, careful("a pod without a controller does not come back"))
+    remedy = budget.kubectl("patch", """-p '{"spec":{"minAvailable":null,"maxUnavailable":1}}'""")
+    return Finding("failed", said, remedy, careful("a drain then stops its only pod") if expected == 1 else ())
 
 
 CHECKS: Checks = {"pods": _pods, "evictions": _evictions}

@@ -14,6 +14,8 @@ PATH = "/navarch/explain"
 """The API server explains here."""
 ON_ITS_WAY = " is on its way: "
 """These words are in a finding that names nothing that holds the object up."""
+CAREFUL = "careful: "
+"""A detail that begins so says what the remedy may lose or open, and is shown together with it."""
 
 
 class Question(NamedTuple):
@@ -56,8 +58,14 @@ class Explanation(NamedTuple):
         """The command that helps with the first cause, or the change where there is no command."""
         return found.remedy if (found := first_cause(self.findings)) else ""
 
+    @property
+    def caution(self) -> str:
+        """The harm that the remedy may do; empty where none is known."""
+        details = found.details if (found := first_cause(self.findings)) else ()
+        return next((each.removeprefix(CAREFUL) for each in details if each.startswith(CAREFUL)), "")
+
     def to_json(self) -> Obj:
-        said = {key: getattr(self, key) for key in ("title", "well", "result", "cause", "remedy")}
+        said = {key: getattr(self, key) for key in ("title", "well", "result", "cause", "remedy", "caution")}
         return {**said, "findings": [finding._asdict() for finding in self.findings]}
 
     @staticmethod
@@ -73,10 +81,17 @@ class Explanation(NamedTuple):
         )
         if self.remedy:
             yield f"  remedy: {self.remedy}"
+        if self.caution:
+            yield f"  {CAREFUL}{self.caution}"
         if self.findings:
             yield from ("", self.title)
-            shown = (each._replace(remedy="") if each.remedy == self.remedy else each for each in self.findings)
-            yield from engine.lines(list(shown))
+            yield from engine.lines([self._without_remedy(each) for each in self.findings])
+
+    def _without_remedy(self, finding: Finding) -> Finding:
+        """Leaves out of a finding what the first lines have said."""
+        if finding.remedy != self.remedy:
+            return finding
+        return finding._replace(remedy="", details=[each for each in finding.details if each != CAREFUL + self.caution])
 
     def __str__(self) -> str:
         return "\n".join(self.lines())

@@ -16,7 +16,7 @@ from navarch.ingress.model import ANY_HOST
 from navarch.machinery.types import Obj
 from navarch.why import entrances, generic, mending, tls_secret
 from navarch.why.engine import Finding, Unknown
-from navarch.why.proxies import missing_grant, missing_secret, proxy_trouble
+from navarch.why.proxies import OTHER_CLASS, missing_grant, missing_secret, proxy_trouble
 from navarch.why.subject import Checks, Subject, brief
 from navarch.why.words import nearest_or_only, some
 
@@ -36,7 +36,7 @@ def _class(subject: Subject) -> Iterator[Finding]:
     )
     remedy = mending.merge(subject.obj, {"spec": {"gatewayClassName": better}})
     reason = f"{subject} names the class {name}, which does not exist"
-    yield Finding("failed", reason, remedy if better else "kubectl get gatewayclasses")
+    yield Finding("failed", reason, remedy if better else "kubectl get gatewayclasses", OTHER_CLASS if better else ())
 
 
 def _listeners(subject: Subject) -> Iterator[Finding]:

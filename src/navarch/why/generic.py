@@ -14,7 +14,7 @@ from navarch.machinery.trees import get
 from navarch.machinery.types import Obj
 from navarch.why.engine import Finding, Unknown
 from navarch.why.explanation import first_cause
-from navarch.why.mending import is_custom
+from navarch.why.mending import careful, is_custom
 from navarch.why.subject import Checks, Subject, brief, last_seen
 
 GOOD = re.compile(
@@ -69,7 +69,9 @@ def deletion(subject: Subject) -> Iterator[Finding]:
     else:
         reason = f"{subject} was deleted, but stays until a controller removes its finalizer {others[0]}"
         patch = f'[{{"op":"remove","path":"/metadata/finalizers/{finalizers.index(others[0])}"}}]'
-        details = ["remove it by hand only if that controller is gone for good: what it would clean up stays behind"]
+        details = careful(
+            "remove it by hand only if that controller is gone for good: what it would clean up stays behind"
+        )
         yield Finding("failed", reason, subject.kubectl("patch", f"--type=json -p '{patch}'"), details)
 
 

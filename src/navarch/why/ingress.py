@@ -17,7 +17,7 @@ from navarch.ingress.model import CONTROLLER
 from navarch.machinery.types import Obj, key_of
 from navarch.why import entrances, generic, mending, service, tls_secret
 from navarch.why.engine import Finding, Unknown
-from navarch.why.proxies import each_backend, missing_secret, missing_service, proxy_trouble, wrong_port
+from navarch.why.proxies import OTHER_CLASS, each_backend, missing_secret, missing_service, proxy_trouble, wrong_port
 from navarch.why.subject import Checks, Subject, brief
 from navarch.why.words import nearest_or_only, some
 
@@ -56,7 +56,12 @@ def _class(subject: Subject) -> Iterator[Finding]:
         yield Finding("failed", f"{subject} {lacks}", "install an ingress controller; `navarch up` brings one")
     else:
         remedy = mending.merge(subject.obj, patch) if better else "kubectl get ingressclasses"
-        yield Finding("failed", f"{subject} {lacks}", remedy, [f"there is {some(mending.names_of(classes))}"])
+        yield Finding(
+            "failed",
+            f"{subject} {lacks}",
+            remedy,
+            [f"there is {some(mending.names_of(classes))}", *(OTHER_CLASS if better else ())],
+        )
 
 
 def _backends(subject: Subject) -> Iterator[Finding]:

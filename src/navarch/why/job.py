@@ -9,9 +9,8 @@ from navarch.client.resources import PODS
 from navarch.machinery.types import Obj
 from navarch.why import workloads
 from navarch.why.engine import Finding
+from navarch.why.mending import remake
 from navarch.why.subject import Checks, Subject, brief
-
-AGAIN = "in the manifest, then: kubectl replace --force -f FILE"
 
 
 def _holds(job: Subject, *kinds: str) -> Obj | None:
@@ -26,7 +25,7 @@ def _failure(job: Subject) -> Obj | None:
 def _deadline(job: Subject) -> Iterator[Finding]:
     if (_failure(job) or {}).get("reason") == "DeadlineExceeded":
         said = f"{job} has failed: it was not done within its activeDeadlineSeconds of {job.spec.get('activeDeadlineSeconds')}"
-        yield Finding("failed", said, f"raise activeDeadlineSeconds {AGAIN}")
+        yield Finding("failed", said, remake(job.obj, "raise activeDeadlineSeconds"))
 
 
 def _creation(job: Subject) -> Iterator[Finding]:
@@ -64,9 +63,8 @@ def _limits(job: Subject) -> Iterator[Finding]:
     if failure.get("reason") == "BackoffLimitExceeded":
         said = f"{job} has given up: it failed more often than its backoffLimit of {job.spec.get('backoffLimit')}"
         kept = job.spec["template"]["spec"].get("restartPolicy") == "Never"
-        yield Finding(
-            "failed", said, job.kubectl("describe") if kept else f"to keep its logs, set restartPolicy: Never {AGAIN}"
-        )
+        remedy = job.kubectl("describe") if kept else remake(job.obj, "to keep its logs, set restartPolicy: Never")
+        yield Finding("failed", said, remedy)
     elif failure and failure.get("reason") != "DeadlineExceeded":
         yield Finding("failed", f"{job} has failed: {brief(failure.get('message'))}", job.kubectl("describe"))
 

@@ -7,8 +7,11 @@ from collections.abc import Iterable
 
 import orjson
 
+from navarch.api.objects import controller_of
 from navarch.machinery.types import Obj, key_of
 from navarch.why.engine import Finding
+from navarch.why.explanation import CAREFUL
+from navarch.why.words import word
 
 
 def is_custom(group: str) -> bool:
@@ -43,6 +46,20 @@ def put(obj: Obj, path: str, value: object) -> str:
 def anew(obj: Obj, patch: Obj) -> str:
     """Returns the command that deletes an object and makes it again, for fields that cannot be changed."""
     return f"{merge(obj, patch)} --dry-run=client -o yaml | kubectl replace --force -f -"
+
+
+def remake(obj: Obj, change: str) -> str:
+    """Returns the way to a change that an object does not take. Only that object goes: its file may have a claim too."""
+    if not (owner := controller_of(obj)):
+        return f"{change} in the manifest, then: {kubectl('delete', obj)} && kubectl apply -f FILE"
+    if owner["kind"] == "Node":
+        return f"{change} in the static pod's file on node {word(owner['name'])}"
+    return f"{change} in {word(owner['kind'], 'KIND')} {word(owner['name'])}, which makes this {obj['kind']}"
+
+
+def careful(harm: str) -> list[str]:
+    """Returns the details of a finding whose remedy may lose data or open something up."""
+    return [CAREFUL + harm]
 
 
 def create(obj: Obj) -> str:

@@ -2,24 +2,46 @@
 
 from __future__ import annotations
 
+import json
 from collections.abc import Iterable
+from contextlib import suppress
 from typing import NamedTuple
 
 from navarch.api.core.persistentvolumeclaim import CLASS_ANNOTATION, class_of
-from navarch.api.objects import is_deleting, labels_of, selects
+from navarch.api.objects import controller_of, is_deleting, labels_of, selects
 from navarch.api.storage import matching
+from navarch.client.resources import STATEFUL_SETS
 from navarch.machinery.trees import get
-from navarch.machinery.types import Obj
+from navarch.machinery.types import Obj, key_of
 from navarch.why import mending
-from navarch.why.engine import Finding
+from navarch.why.engine import Finding, Unknown
 from navarch.why.subject import Subject
+from navarch.why.words import word
 
 ANEW = ("a claim cannot be changed, so it is made anew; it has no data yet",)
-OLD_DATA = "the next claim gets the data that is on the volume"
+OLD_DATA = mending.careful("the next claim gets the data that is on the volume")
+
+
+def _stateful_set(claim: Subject) -> Obj | None:
+    """Returns the StatefulSet that makes a claim of this name."""
+    stem, _, ordinal = claim.name.rpartition("-")
+    with suppress(Unknown):
+        for each in claim.facts.list(STATEFUL_SETS, claim.namespace) if ordinal.isdigit() else ():
+            templates: list[Obj] = each["spec"].get("volumeClaimTemplates") or []
+            if any(stem == f"{get(one, 'metadata', 'name')}-{key_of(each).name}" for one in templates):
+                return each
+    return None
 
 
 def anew(subject: Subject, spec: Obj) -> str:
-    """Returns the command that makes an unbound claim anew with other fields."""
+    """Returns the way to make an unbound claim anew with other fields. One of a template would come back as it was."""
+    if maker := _stateful_set(subject):  # as orphans, its pods and its other claims stay
+        steps = f"{mending.kubectl('delete', maker, '--cascade=orphan')} && {subject.kubectl('delete')}"
+        return f"set {json.dumps(spec)} in the manifest's volumeClaimTemplates, then: {steps} && kubectl apply -f FILE"
+    if (owner := controller_of(subject.obj)) and owner["kind"] == "Pod":
+        return (
+            f"set {json.dumps(spec)} in the volumeClaimTemplate of pod {word(owner['name'])}, or of what makes that pod"
+        )
     patch: Obj = {"spec": spec}
     if "storageClassName" in spec and matching.annotated(subject.obj, CLASS_ANNOTATION):
         patch["metadata"] = {"annotations": {CLASS_ANNOTATION: None}}
@@ -52,8 +74,13 @@ class Misfit(NamedTuple):
             return Finding("failed", reason, "make another PersistentVolume: each serves one claim")
         steps = [free(self.volume)] if self.released else []
         steps += [anew(subject, self.spec)] if self.spec else []
-        details = [*([OLD_DATA] if self.released else ()), *(ANEW if self.spec else ())]
-        return Finding("failed", reason, " && ".join(steps), details)
+        details = [*(OLD_DATA if self.released else ()), *(ANEW if self.spec else ())]
+        return Finding(
+            "failed",
+            reason,
+            ("; then " if steps and not steps[-1].startswith("kubectl") else " && ").join(steps),
+            details,
+        )
 
 
 def _differences(claim: Obj, volume: Obj, *, selected: bool) -> Iterable[tuple[str, Obj]]:

@@ -91,7 +91,9 @@ def _finalizers(subject: Subject) -> Iterator[Finding]:
             f"{patch} --dry-run=client -o json | kubectl replace --raw /api/v1/namespaces/{subject.name}/finalize -f -"
         )
         reason = f"{subject} is empty, but stays until a controller removes {finalizers[0]} from its spec.finalizers"
-        failed = Finding("failed", reason, remedy, ["remove it by hand only if that controller is gone for good"])
+        failed = Finding(
+            "failed", reason, remedy, mending.careful("remove it by hand only if that controller is gone for good")
+        )
         since = time_of(subject.obj["metadata"]["deletionTimestamp"])
         yield generic.overdue(
             subject, f"{subject} is empty, and waits for its finalizer {finalizers[0]}", failed, since

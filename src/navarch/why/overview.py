@@ -29,6 +29,7 @@ class Trouble(NamedTuple):
     result: str
     cause: str
     remedy: str
+    caution: str
     objects: list[str]
     """All that have this cause."""
 
@@ -47,7 +48,7 @@ class Overview(NamedTuple):
     def lines(self) -> Iterator[str]:
         for each in self.troubles:
             yield f"{'FAILED' if each.result == 'failed' else each.result:<7}  {each.cause}"
-            more = {"remedy": each.remedy, "concerns": some(each.objects)}
+            more = {"remedy": each.remedy, "careful": each.caution, "concerns": some(each.objects)}
             yield from (f"{'':9}{label}: {text}" for label, text in more.items() if text)
             yield ""
         failed = sum(each.result == "failed" for each in self.troubles)
@@ -99,7 +100,7 @@ def survey(namespace: str, fetch: Fetch, now: float) -> Overview:
         found = Explanation(name, inquiry.findings_of(resource, obj))
         if not found.well:
             unwell.add(uid)
-            trouble = Trouble(found.result, found.cause, found.remedy, [])
+            trouble = Trouble(found.result, found.cause, found.remedy, found.caution, [])
             troubles.setdefault((found.cause, found.remedy), trouble).objects.append(name)
         elif any(each.result == "unknown" for each in found.findings):
             unseen.append(f"all about {name}")

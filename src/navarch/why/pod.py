@@ -8,8 +8,17 @@ from contextlib import suppress
 from itertools import zip_longest
 from typing import Any
 
-from navarch.api.objects import condition_of, controller_of, created_at, is_deleting, is_ready, is_terminal, time_of
-from navarch.client.resources import DAEMON_SETS, JOBS, NODES, PERSISTENT_VOLUME_CLAIMS, REPLICA_SETS, STATEFUL_SETS
+from navarch.api.objects import (
+    condition_of,
+    controller_of,
+    created_at,
+    is_deleting,
+    is_ready,
+    is_terminal,
+    labels_of,
+    time_of,
+)
+from navarch.client.resources import NODES, PERSISTENT_VOLUME_CLAIMS
 from navarch.controllers.volume_protection import claims_of
 from navarch.machinery.patterns import compiled
 from navarch.machinery.trees import get
@@ -17,8 +26,9 @@ from navarch.machinery.types import Obj
 from navarch.why import container, generic, node
 from navarch.why.container import Container
 from navarch.why.engine import Finding, Unknown
-from navarch.why.mending import via
+from navarch.why.mending import careful, names_of, via
 from navarch.why.subject import Checks, Subject, brief
+from navarch.why.words import MOST_NAMES, nearest_or_longer
 
 PREFIX = "/navarch/why/"
 MOST_ROWS = 40
@@ -35,7 +45,8 @@ START_FAILURES = {
     "Failed": "its node cannot prepare it",
 }
 """The reasons of events about a pod whose status says only ContainerCreating."""
-OWNERS = {"ReplicaSet": REPLICA_SETS, "StatefulSet": STATEFUL_SETS, "DaemonSet": DAEMON_SETS, "Job": JOBS}
+MANY_CPUS = re.compile(r"[1-9][05]0")
+"""A request of cpu that lacks its unit: 500, where 500m was meant."""
 VOLUME_KEY = compiled(r'volume "([^"]+)".*references non-existent (?:config|secret) key: (\S+)')
 
 
@@ -60,7 +71,9 @@ def _deletion(pod: Subject) -> Iterator[Finding]:
         yield from generic.deletion(pod)
     elif _node_trouble(pod):
         said = f"pod {pod.name} stays Terminating: its node {name} is not there to say that it has stopped"
-        yield Finding("failed", said, force, ["force it only if the node is off: else the pod may go on running"])
+        yield Finding(
+            "failed", said, force, careful("force it only if the node is off: else the pod may go on running")
+        )
     elif overdue:
         said = f"pod {pod.name} stays Terminating: node {name} has not stopped it within its grace period"
         yield Finding("failed", said, pod.kubectl("describe"))
@@ -98,11 +111,20 @@ def _claims(pod: Subject) -> Iterator[Finding]:
         claim = pod.facts.get(PERSISTENT_VOLUME_CLAIMS, name, pod.namespace)
         if claim is None and name in named:  # that of an ephemeral volume is yet to be made
             said = f"pod {pod.name} cannot start: there is no claim {name} in namespace {pod.namespace}"
-            yield Finding("failed", said, f"kubectl get pvc -n {pod.namespace}  # make it, or correct claimName")
+            remedy = f"kubectl get pvc -n {pod.namespace}  # make it, or correct claimName"
+            yield Finding("failed", said, remedy, _like_claim(pod, name))
         elif claim and get(claim, "status", "phase") != "Bound":
             found = pod.follow(PERSISTENT_VOLUME_CLAIMS, claim)
             if found and found.result == "failed":
                 yield via(found, f"pod {pod.name} needs claim {name}")
+
+
+def _like_claim(pod: Subject, name: str) -> list[str]:
+    with suppress(Unknown):
+        others = names_of(pod.facts.list(PERSISTENT_VOLUME_CLAIMS, pod.namespace, limit=str(MOST_NAMES)))
+        if meant := nearest_or_longer(name, others):
+            return [f"did you mean claim {meant}?"]
+    return []
 
 
 def _node(pod: Subject) -> Iterator[Finding]:
@@ -111,7 +133,8 @@ def _node(pod: Subject) -> Iterator[Finding]:
     if name := pod.spec.get("nodeName"):
         yield _node_trouble(pod) or Finding("ok", f"pod {pod.name} is on node {name}", details=details)
     elif not is_terminal(pod.obj) and not is_deleting(pod.obj):
-        yield _unscheduled(pod, scheduling)._replace(details=details)
+        found = _unscheduled(pod, scheduling)
+        yield found._replace(details=[*found.details, *details])
 
 
 def _node_trouble(pod: Subject) -> Finding | None:
@@ -127,12 +150,10 @@ def _node_trouble(pod: Subject) -> Finding | None:
 
 def _off_its_node(pod: Subject) -> str:
     """Returns the remedy for a node that is not there. Deleting the pod is none where its template names that node."""
-    if not (owner := controller_of(pod.obj)):
+    if not controller_of(pod.obj):
         return "kubectl get nodes"
-    with suppress(Unknown):
-        found = pod.facts.get(OWNERS[owner["kind"]], owner["name"], pod.namespace) if owner["kind"] in OWNERS else None
-        if get(found, "spec", "template", "spec", "nodeName") == pod.spec["nodeName"]:
-            return next(_containers_of(pod)).edit("nodeName")
+    if get(container.owner_of(pod), "spec", "template", "spec", "nodeName") == pod.spec["nodeName"]:
+        return next(_containers_of(pod)).edit("nodeName")
     return pod.kubectl("delete", "--force")
 
 
@@ -140,7 +161,8 @@ def _unscheduled(pod: Subject, scheduling: Obj) -> Finding:
     watch, scheduler = pod.kubectl("get", "--watch"), pod.spec.get("schedulerName")
     if gates := [gate["name"] for gate in pod.spec.get("schedulingGates") or ()]:
         remedy = pod.kubectl("patch", """--type=merge -p '{"spec":{"schedulingGates":null}}'""")
-        return Finding("waiting", f"pod {pod.name} is held back by scheduling gates: {', '.join(gates)}", remedy)
+        said = f"pod {pod.name} is held back by scheduling gates: {', '.join(gates)}"
+        return Finding("waiting", said, remedy, careful("it then starts without what the gates wait for"))
     if nominated := pod.status.get("nominatedNodeName"):
         return Finding("waiting", f"pod {pod.name} is on its way to node {nominated}, where room is being made", watch)
     if waits := scheduling.get("waits"):
@@ -157,13 +179,28 @@ def _unscheduled(pod: Subject, scheduling: Obj) -> Finding:
                 remedy,
             )
         remedy = scheduling.get("change") or ("kubectl describe nodes" if "0/" in said else pod.kubectl("describe"))
-        return Finding("failed", f"no node takes pod {pod.name}: {said}", remedy)
+        return _slip(pod, Finding("failed", f"no node takes pod {pod.name}: {said}", remedy))
     if pod.now - created_at(pod.obj) < SCHEDULER_SECONDS:
         return Finding(
             "waiting", f"pod {pod.name} is on its way: the scheduler {scheduler} has not tried it yet", watch
         )
     remedy = "navarch status" if scheduler == "default-scheduler" else "start it, or take spec.schedulerName out"
     return Finding("failed", f"pod {pod.name} is on no node: the scheduler {scheduler} has never tried it", remedy)
+
+
+def _slip(pod: Subject, refused: Finding) -> Finding:
+    """Adds the slip of the pen for which no node takes a pod: cpu without its unit, or a label in other capitals."""
+    for each in _containers_of(pod) if "Insufficient cpu" in refused.reason else ():
+        if MANY_CPUS.fullmatch(cpu := str(get(each.spec, "resources", "requests", "cpu"))):
+            said = f"{refused.reason}; it requests {cpu} whole CPUs, where {cpu}m was probably meant"
+            return Finding("failed", said, each.edit(f"cpu to {cpu}m"))
+    with suppress(Unknown):
+        for key, value in (pod.spec.get("nodeSelector") or {}).items() if "selector" in refused.reason else ():
+            values = {labels_of(each).get(key, "") for each in pod.facts.list(NODES, limit=str(MOST_NAMES))}
+            if value not in values and (alike := sorted(each for each in values if each.lower() == value.lower())):
+                said = f"{refused.reason}; it asks for {key}={value}, and a node has {key}={alike[0]}"
+                return Finding("failed", said, next(_containers_of(pod)).edit("nodeSelector"))
+    return refused
 
 
 def _placement(pod: Subject, scheduling: Obj) -> list[str]:

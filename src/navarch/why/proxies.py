@@ -15,11 +15,13 @@ from navarch.machinery.types import Key, Obj, key_of
 from navarch.why import generic, mending, tls_secret
 from navarch.why.engine import Finding, Unknown
 from navarch.why.explain import served_at
+from navarch.why.service import main_port
 from navarch.why.subject import Subject, brief
 from navarch.why.words import nearest, some
 
 MOST_BACKENDS = 10
 ASKS_CERT_MANAGER = {"cert-manager.io/issuer", "cert-manager.io/cluster-issuer"}
+OTHER_CLASS = mending.careful("another class may be open to more clients, and ignore settings that keep them out")
 
 
 def each_backend(
@@ -71,8 +73,9 @@ def wrong_port(subject: Subject, service: Obj, port: int | str, protocol: str, p
     reason = f"{subject} sends to port {port} of Service {key_of(service).name}, which has"
     if not ports:
         return Finding("failed", f"{reason} no {protocol} port", mending.kubectl("edit", service))
-    number = next((each for each in ports if each["targetPort"] == port), ports[0])["port"]
-    remedy = mending.put(subject.obj, place, {"number": number} if subject.obj["kind"] == "Ingress" else number)
+    remedy = subject.kubectl("edit", " # the port")
+    if number := next((each["port"] for each in ports if each["targetPort"] == port), main_port(ports)):
+        remedy = mending.put(subject.obj, place, {"number": number} if subject.obj["kind"] == "Ingress" else number)
     return Finding("failed", f"{reason} only {some([each['port'] for each in ports])}", remedy)
 
 
@@ -107,4 +110,6 @@ def missing_grant(subject: Subject, target: Ref) -> Finding:
     metadata = {"generateName": f"from-{namespace}-", "namespace": target.namespace}
     grant = {"apiVersion": REFERENCE_GRANTS.api_version, "kind": "ReferenceGrant", "metadata": metadata, "spec": spec}
     reason = f"{subject} may not use {target}: no ReferenceGrant in that namespace lets it"
-    return Finding("failed", reason, mending.create(grant), [f"that is up to who owns namespace {target.namespace}"])
+    return Finding(
+        "failed", reason, mending.create(grant), mending.careful(f"that is up to who owns namespace {target.namespace}")
+    )

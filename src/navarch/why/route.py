@@ -85,15 +85,16 @@ def _not_attached(
 ) -> Finding:
     kind, whose = subject.obj["kind"], f"{parent['kind']} {key_of(parent).name}"
     named = [each for each in sections if reference.get("sectionName") in (None, each.source.section)]
+    choose = subject.kubectl("edit", " # parentRefs")  # without a name or a port, it would be on all listeners
     if not named:
         names = [each.source.section for each in sections]
-        better = nearest_or_only(str(reference.get("sectionName")), names) or None
+        better = nearest_or_only(str(reference.get("sectionName")), names)
         reason = f"{subject} names listener {reference.get('sectionName')}, and {whose} has only {some(names)}"
-        return Finding("failed", reason, mending.put(subject.obj, f"{place}/sectionName", better))
+        return Finding("failed", reason, mending.put(subject.obj, f"{place}/sectionName", better) if better else choose)
     if problem.reason == "NoMatchingParent":
         ports = some([each.port for each in named])
         reason = f"{subject} names port {reference.get('port')}, and {whose} listens only on {ports}"
-        return Finding("failed", reason, mending.put(subject.obj, f"{place}/port", None))
+        return Finding("failed", reason, mending.put(subject.obj, f"{place}/port", None) if len(named) == 1 else choose)
     named = [each for each in named if reference.get("port") in (None, each.port)]
     if not (fitting := [each for each in named if kind in each.kinds]):
         kinds = some(list(dict.fromkeys(kind for each in named for kind in each.kinds))) or "no route"
@@ -113,12 +114,13 @@ def _not_attached(
 
 def _not_admitted(subject: Subject, parent: Obj, index: int, section: Section) -> Finding:
     listener = f"listener {section.source.section} of {parent['kind']} {key_of(parent)}"
+    opens = mending.careful(f"all routes of namespace {subject.namespace} may then use that listener")
     if section.namespaces.get("from") != "Selector":
         both = sorted({subject.namespace, key_of(parent).namespace})
         selector = {"matchExpressions": [{"key": "kubernetes.io/metadata.name", "operator": "In", "values": both}]}
         path, wanted = f"/spec/listeners/{index}/allowedRoutes/namespaces", {"from": "Selector", "selector": selector}
         reason = f"{listener} takes routes only from its own namespace, and {subject} is in {subject.namespace}"
-        return Finding("failed", reason, mending.put(parent, path, wanted))
+        return Finding("failed", reason, mending.put(parent, path, wanted), opens)
     selector, remedy = part(section.namespaces, "selector"), mending.kubectl("edit", parent)
     labels = part(selector, "matchLabels")
     with suppress(ValueError):
@@ -126,7 +128,9 @@ def _not_admitted(subject: Subject, parent: Obj, index: int, section: Section) -
         if from_label_selector(selector).matches(labels) and labels and not any("kubernetes.io/" in k for k in labels):
             pairs = shlex.join(f"{key}={value}" for key, value in labels.items())
             remedy = f"kubectl label namespace/{subject.namespace} {pairs} --overwrite"
-    return Finding("failed", f"{listener} selects namespaces by labels that {subject.namespace} does not have", remedy)
+    return Finding(
+        "failed", f"{listener} selects namespaces by labels that {subject.namespace} does not have", remedy, opens
+    )
 
 
 def _backends(subject: Subject) -> Iterator[Finding]:

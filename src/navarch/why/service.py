@@ -44,6 +44,16 @@ def behind(subject: Subject, service: Obj, port: int | str | None = None) -> Fin
     return found and via(found, f"{subject} sends to Service {key_of(service).name}")
 
 
+def main_port(ports: Sequence[Obj]) -> int | None:
+    """Returns the one port of a Service at which its application serves; None where that cannot be told."""
+    main = [each["port"] for each in ports if len(ports) == 1 or not _is_side_port(each)]
+    return main[0] if len(main) == 1 else None
+
+
+def _is_side_port(port: Obj) -> bool:
+    return bool(SIDE_PORT.search(port.get("name", "")))
+
+
 def _is_alias(subject: Subject) -> bool:
     return subject.spec["type"] == "ExternalName"
 
@@ -192,7 +202,8 @@ def _unknown_name(subject: Subject, index: int, pod: Obj) -> Finding:
         if each["protocol"] == port["protocol"]
     }
     reason = f"{_sends(subject, index)}, but no container of its pods has a port of that name"
-    better = nearest_or_only(port["targetPort"], list(targets))
+    offered = [each for each in targets if SIDE_PORT.search(port["targetPort"]) or not SIDE_PORT.search(each)]
+    better = nearest_or_only(port["targetPort"], offered)
     remedy = _retarget(subject, index, targets[better]) if better else "set targetPort to the number of the port"
     return Finding("failed", reason, remedy, [f"they have {some(list(targets))}"] if targets else [])
 
@@ -217,8 +228,9 @@ def listening(subject: Subject, index: int, pod: Obj, sockets: Sequence[Obj]) ->
 
 
 def _meant_port(subject: Subject, protocol: str, pod: Obj, open_ports: Sequence[int]) -> int | None:
-    """Picks an open port that the Service does not send to yet. In the node's network, one that is not declared may be anybody's."""
+    """Picks an open port that the Service does not send to yet, and none for metrics. In the node's network, one that is not declared may be anybody's."""
     taken = {target_port(pod, each) for each in subject.spec["ports"] if each["protocol"] == protocol}
+    taken |= {each["containerPort"] for each in declared_ports(pod) if _is_side_port(each)}
     declared = {each["containerPort"] for each in declared_ports(pod)}
     free = [
         each for each in open_ports if each not in taken and (each in declared or not pod["spec"].get("hostNetwork"))
@@ -231,7 +243,7 @@ def _declared(subject: Subject, index: int, pods: Sequence[Obj]) -> Finding:
     ports = subject.spec["ports"]
     declared = {(each["containerPort"], each["protocol"]) for pod in pods for each in declared_ports(pod)}
     wanted = [{(target_port(pod, each), each["protocol"]) for pod in pods} for each in ports]
-    named = [each for pod in pods for each in declared_ports(pod) if SIDE_PORT.search(each.get("name", ""))]
+    named = [each for pod in pods for each in declared_ports(pod) if _is_side_port(each)]
     spare = sorted(declared.difference(*wanted, ((each["containerPort"], each["protocol"]) for each in named)))
     if wanted[index] & declared:
         return Finding("ok", _sends(subject, index))
@@ -313,7 +325,14 @@ def _load_balancer(subject: Subject) -> Iterator[Finding]:
         return
     if wanted := subject.spec.get("loadBalancerClass"):
         remedy = mending.anew(subject.obj, {"spec": {"loadBalancerClass": None}})
-        failed = Finding("failed", f"{lacks}: no controller has taken its class {wanted}", remedy)
+        failed = Finding(
+            "failed",
+            f"{lacks}: no controller has taken its class {wanted}",
+            remedy,
+            mending.careful("without its class it may get a public address"),
+        )
+    elif subject.spec.get("loadBalancerSourceRanges"):  # a NodePort may have none
+        failed = Finding("failed", f"{lacks}: no controller has answered", "install a controller for load balancers")
     else:
         remedy = mending.merge(subject.obj, {"spec": {"type": "NodePort"}})
         details = ["as a NodePort it is reached at the addresses of the nodes"]

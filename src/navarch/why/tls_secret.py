@@ -66,15 +66,26 @@ def make(namespace: str, name: str) -> str:
 
 def renew(secret: Obj) -> str:
     """Returns the command by which a Secret gets a new certificate."""
-    if ISSUED in labels_of(secret) or MANAGED_AS in annotations_of(secret):
+    if name := annotations_of(secret).get(MANAGED_AS):  # deleted, it is lost where its Certificate is gone
+        return f"cmctl renew {word(name)} -n {key_of(secret).namespace}"
+    if ISSUED in labels_of(secret):
         return mending.kubectl("delete", secret)  # its issuer makes it again
     return f"{make(*key_of(secret))} --dry-run=client -o yaml | kubectl replace --force -f -"
 
 
 def _failed(secret: Obj, reason: str) -> Finding:
     remedy = renew(secret)
-    how = "tls.crt and tls.key are the files of a good certificate" if "tls.crt" in remedy else "it is issued again"
-    return Finding("failed", reason, remedy, [how])
+    if "tls.crt" not in remedy:
+        return Finding("failed", reason, remedy, ["it is issued again"])
+    lost = mending.careful("all that the Secret holds now is lost, also for others that use it")
+    return Finding("failed", reason, remedy, ["tls.crt and tls.key are the files of a good certificate", *lost])
+
+
+def _lacks_host(secret: Obj, reason: str) -> Finding:
+    if name := annotations_of(secret).get(MANAGED_AS):  # it would be issued for the same hosts again
+        remedy = f"kubectl edit certificate.cert-manager.io/{word(name)} -n {key_of(secret).namespace}  # dnsNames"
+        return Finding("failed", reason, remedy)
+    return _failed(secret, reason)
 
 
 def _fits(name: str, host: str) -> bool:
@@ -89,9 +100,9 @@ def wrong_host(secret: Obj, hosts: Sequence[str], user: str) -> Finding | None:
     names, whose = _hosts(chain[0]), f"the certificate in Secret {key_of(secret).name}"
     for host in hosts:
         if not names:
-            return _failed(secret, f"{whose} has no alternative names, so clients do not take it for {host}")
+            return _lacks_host(secret, f"{whose} has no alternative names, so clients do not take it for {host}")
         if not any(_fits(name, host) for name in names):
-            return _failed(secret, f"{whose} is for {brief(some(names))}, and {user} uses it for {host}")
+            return _lacks_host(secret, f"{whose} is for {brief(some(names))}, and {user} uses it for {host}")
     return None
 
 

@@ -23,7 +23,7 @@ def _deletion(subject: Subject) -> Iterator[Finding]:
     if claim and not is_deleting(claim):
         fate = "is retained" if subject.spec.get("persistentVolumeReclaimPolicy") == "Retain" else "goes with it"
         remedy = mending.kubectl("delete", claim)
-        yield Finding("failed", f"{reason} {holder(subject.obj)} has it", remedy, [f"the data {fate}"])
+        yield Finding("failed", f"{reason} {holder(subject.obj)} has it", remedy, mending.careful(f"the data {fate}"))
     elif claim and (found := subject.follow(PERSISTENT_VOLUME_CLAIMS, claim)):
         yield mending.via(found, f"{reason} {holder(subject.obj)} does")
     else:
@@ -42,7 +42,7 @@ def _phase(subject: Subject) -> Iterator[Finding]:
         yield Finding("failed", reason, subject.kubectl("delete"), ["that leaves the data where it is"])
     elif phase == "Released" and policy == "Retain":
         reason = f"{subject} keeps the data of the deleted claim {holder(subject.obj)}, and no other claim gets it"
-        yield Finding("failed", reason, misfits.free(subject.obj), [misfits.OLD_DATA])
+        yield Finding("failed", reason, misfits.free(subject.obj), misfits.OLD_DATA)
     elif phase == "Released":
         yield _released(subject)
     else:

@@ -11,6 +11,7 @@ from navarch.machinery.patterns import compiled
 from navarch.machinery.selectors import from_label_selector
 from navarch.machinery.types import Obj
 from navarch.why.engine import Finding, Unknown
+from navarch.why.mending import remake
 from navarch.why.subject import Subject, brief
 from navarch.why.words import word
 
@@ -59,7 +60,7 @@ REFUSALS = (
     (
         r"no PriorityClass with name (\S+) was found",
         "there is no PriorityClass {1}",
-        "kubectl create priorityclass {1} --value=1000",
+        "kubectl create priorityclass {1} --value=1000 --preemption-policy=Never",
     ),
     (r'RuntimeClass "([^"]+)" not found', "there is no RuntimeClass {1}", "kubectl get runtimeclasses"),
     (r"because it is being terminated", "namespace {namespace} is being deleted", "navarch why namespace/{namespace}"),
@@ -71,7 +72,7 @@ REFUSALS = (
 def refused(owner: Subject, message: str, what: str = "its pods") -> Finding:
     """Explains the error with which the API server has refused what a controller wanted to make."""
     said, text = f"{owner} cannot make {what}", " ".join(message.split())
-    edit = "change the manifest, then: kubectl replace --force -f FILE" if owner.obj["kind"] == "Job" else ""
+    edit = remake(owner.obj, "change the template") if owner.obj["kind"] == "Job" else ""
     known = {"namespace": owner.namespace, "edit": edit or owner.kubectl("edit")}
     for pattern, meaning, remedy in REFUSALS:
         if found := compiled(pattern).search(text):

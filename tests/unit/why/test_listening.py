@@ -42,6 +42,7 @@ def test_a_port_is_judged_by_sockets(address: str, port: int, protocol: str, tol
     [
         ({}, [80], "kubectl edit service/web"),
         ({}, [80, 8443], '"value":8443'),
+        ({"containers": [{"ports": [{"name": "metrics", "containerPort": 9090}]}]}, [8443, 9090], '"value":8443'),
         ({"hostNetwork": True}, [22, 80], "kubectl edit service/web"),
         ({"hostNetwork": True, "containers": [{"ports": [{"containerPort": 8443}]}]}, [22, 8443], '"value":8443'),
     ],

@@ -17,15 +17,13 @@ from navarch.why import engine
 from navarch.why.engine import Facts, Fetch, Finding, Unknown
 from navarch.why.explanation import Explanation
 from navarch.why.forbidden import misses
-from navarch.why.forbidden.grants import Grants, breadth, resource_of, rules_of
+from navarch.why.forbidden.grants import Grants, resource_of, rules_of
 from navarch.why.forbidden.misses import Miss, named
 from navarch.why.forbidden.question import ME
 from navarch.why.subject import brief
 
 Post = Callable[[str, Obj], Any]
 """Sends an object to a path as the asking user. Raises Unknown where that is refused."""
-TIGHT = 3
-"""A role that allows no more than so many things is given rather than a new one, as for get, list and watch."""
 MOST_MISSES = 4
 
 
@@ -107,8 +105,7 @@ def _refused(grants: Grants, may_not: str, said: str, own_rules: Sequence[tuple[
         near.append(Miss(said))
     first, *others = list(dict.fromkeys(near))[:MOST_MISSES] or [Miss("no role that is bound to them allows it")]
     least = grants.least()
-    is_tight = least is not None and breadth(least) <= TIGHT
-    remedy = first.remedy or (grants.bind(key_of(least)) if least and is_tight else grants.exact())
+    remedy = first.remedy or (grants.bind_if_tight(key_of(least)) if least else "") or grants.exact()
     details = [f"also: {each.reason}" for each in others]
     findings = [Finding("failed", f"{may_not}: {first.reason}", remedy, details, "allowed")]
     if least:

@@ -16,6 +16,8 @@ from navarch.machinery.types import Key, Obj, key_of
 from navarch.why.engine import Facts, Unknown
 from navarch.why.words import word
 
+TIGHT = 3
+"""A role that allows no more than so many things is given rather than a new one, as for get, list and watch."""
 ANY = 1000
 """A wildcard counts as so many verbs, groups or resources."""
 NOT_FOR_PEOPLE = ("system:", "navarch:", "kubeadm:")
@@ -129,6 +131,10 @@ class Grants:
         is_account = user.startswith(SERVICE_ACCOUNT)
         words.append(f"--serviceaccount={user.removeprefix(SERVICE_ACCOUNT)}" if is_account else f"--user={user}")
         return shlex.join(["kubectl", "create", *words])
+
+    def bind_if_tight(self, role: Key) -> str:
+        """Returns the command that gives a role; empty where that allows much more than is asked."""
+        return self.bind(role) if breadth(self.roles[role]) <= TIGHT else ""
 
     def exact(self) -> str:
         """Returns the commands that give the user just what is asked."""

@@ -28,12 +28,12 @@ def of_bindings(grants: Grants) -> Iterator[Miss]:
     fitting = [each for each in grants.bindings if grants.allows(grants.role_of(each))]
     for binding in fitting:
         if grants.holds_here(binding) and (other := _namesake(grants.asked, binding)):
-            yield Miss(f"{named(binding)} is for {other}", grants.bind(grants.role_key(binding)))
+            yield Miss(f"{named(binding)} is for {other}", grants.bind_if_tight(grants.role_key(binding)))
     for binding in fitting:
         if grants.names_user(binding) and not grants.holds_here(binding):
             role, there = grants.role_key(binding), key_of(binding).namespace
             if grants.asked.namespace:
-                remedy = "" if role.namespace else grants.bind(role)
+                remedy = "" if role.namespace else grants.bind_if_tight(role)
                 yield Miss(f"{named(binding)} allows it only in namespace {there}", remedy)
             else:
                 yield Miss(f"{named(binding)} holds only in namespace {there}, and this takes a ClusterRoleBinding")

@@ -24,6 +24,7 @@
 - {name: a wildcard stands for one label, steps: [certificate: [tls, {hosts: ["*.com"]}], *uses], ask: secret/tls, cause: "*uses it for shop.example.com.", remedy: "*"}
 - {name: only a common name, steps: [certificate: [tls, {hosts: []}], *uses], ask: secret/tls, cause: "*no alternative names*", remedy: "*"}
 - {name: a certificate that the cluster issued, steps: [certificate: [tls, {until: -1}], patch: [secret/tls, {metadata: {labels: {navarch.io/issued: "true"}}}]], ask: secret/tls, cause: "*expired*", remedy: kubectl delete secret/tls -n $ns}
+- {name: a certificate of cert-manager is not deleted, steps: [certificate: [tls, {until: -1}], patch: [secret/tls, {metadata: {annotations: {cert-manager.io/certificate-name: shop}}}]], ask: secret/tls, cause: "*expired*", remedy: cmctl renew shop -n $ns}
 
 - {name: a request that nobody has approved, steps: [request: $ns], ask: csr/$ns, mends: true, cause: Nobody has approved CertificateSigningRequest $ns., remedy: kubectl certificate approve $ns, finds: ["known as CN=jane,O=dev"]}
 - {name: a request whose name is an option, steps: [request: --server=$ns], ask: csr/--server=$ns, mends: true, cause: Nobody has approved*, remedy: kubectl certificate approve csr/--server=$ns}

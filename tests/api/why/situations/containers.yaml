@@ -92,7 +92,7 @@
     - container: [pod/web, {<<: *backing-off, lastState: {terminated: {exitCode: 0, reason: Completed}}}]
   ask: pod/web
   cause: 'Container app of pod web ends without an error and is started again and again: its command has to keep running.'
-  remedy: 'change command in the manifest, then: kubectl replace --force -f FILE'
+  remedy: 'change command in the manifest, then: kubectl delete pod/web -n $ns && kubectl apply -f FILE'
 
 - name: over its limit of memory
   steps:
@@ -100,7 +100,7 @@
     - container: [pod/web, {<<: *backing-off, lastState: {terminated: {exitCode: 137, reason: OOMKilled}}}]
   ask: pod/web
   cause: Container app of pod web was killed for using more than its limit of 64Mi of memory (OOMKilled).
-  remedy: 'change resources.limits.memory in the manifest, then: kubectl replace --force -f FILE'
+  remedy: 'change resources.limits.memory in the manifest, then: kubectl delete pod/web -n $ns && kubectl apply -f FILE'
 
 - name: a limit of memory with m for Mi
   steps:
@@ -116,7 +116,7 @@
     - container: [pod/web, {state: {waiting: {reason: ContainerCreating}}}]
   ask: pod/web
   cause: '*cannot start: its limit of memory is 512, which means bytes; megabytes are written Mi.'
-  remedy: 'change resources.limits.memory in the manifest, then: kubectl replace --force -f FILE'
+  remedy: 'change resources.limits.memory in the manifest, then: kubectl delete pod/web -n $ns && kubectl apply -f FILE'
 
 - name: out of memory without a limit
   steps:
@@ -124,7 +124,7 @@
     - container: [pod/web, {<<: *backing-off, lastState: {terminated: {exitCode: 137, reason: OOMKilled}}}]
   ask: pod/web
   cause: Container app of pod web was killed for lack of memory (OOMKilled), and has no limit of its own.
-  remedy: 'change resources.requests.memory in the manifest, then: kubectl replace --force -f FILE'
+  remedy: 'change resources.requests.memory in the manifest, then: kubectl delete pod/web -n $ns && kubectl apply -f FILE'
 
 - name: a program of another architecture
   steps:
@@ -140,7 +140,7 @@
     - container: [pod/web, {<<: *backing-off, lastState: {terminated: {exitCode: 128, reason: StartError, message: 'unable to start container process: exec: "serve": executable file not found in $PATH'}}}]
   ask: pod/web
   cause: 'Container app of pod web cannot start: its command serve is not in image app:1.'
-  remedy: 'change command in the manifest, then: kubectl replace --force -f FILE'
+  remedy: 'change command in the manifest, then: kubectl delete pod/web -n $ns && kubectl apply -f FILE'
 
 - name: a command that is not executable
   steps:
@@ -148,7 +148,7 @@
     - container: [pod/web, {<<: *backing-off, lastState: {terminated: {exitCode: 128, reason: StartError, message: 'exec: "/run.sh": permission denied'}}}]
   ask: pod/web
   cause: 'Container app of pod web cannot start: its command /run.sh is not executable.'
-  remedy: 'change command in the manifest, then: kubectl replace --force -f FILE'
+  remedy: 'change command in the manifest, then: kubectl delete pod/web -n $ns && kubectl apply -f FILE'
 
 - name: a mount that the runtime refuses
   steps:
@@ -173,7 +173,7 @@
     - event: [pod/web, Unhealthy, "Liveness probe failed: HTTP probe failed with statuscode: 500"]
   ask: pod/web
   cause: 'Container app of pod web is killed because its liveness probe fails: HTTP probe failed with statuscode: 500.'
-  remedy: 'change livenessProbe in the manifest, then: kubectl replace --force -f FILE'
+  remedy: 'change livenessProbe in the manifest, then: kubectl delete pod/web -n $ns && kubectl apply -f FILE'
 
 - name: ends well when its liveness probe has it stopped
   steps:
@@ -182,7 +182,7 @@
     - event: [pod/web, Unhealthy, "Liveness probe failed: connection refused"]
   ask: pod/web
   cause: 'Container app of pod web is killed because its liveness probe fails: connection refused.'
-  remedy: 'change livenessProbe in the manifest, then: kubectl replace --force -f FILE'
+  remedy: 'change livenessProbe in the manifest, then: kubectl delete pod/web -n $ns && kubectl apply -f FILE'
 
 - name: a crash is not blamed on the probe that noticed it
   steps:
@@ -200,7 +200,7 @@
     - event: [pod/web, Unhealthy, "Startup probe failed: connection refused"]
   ask: pod/web
   cause: 'Container app of pod web is killed because its startup probe fails: connection refused.'
-  remedy: 'change startupProbe in the manifest, then: kubectl replace --force -f FILE'
+  remedy: 'change startupProbe in the manifest, then: kubectl delete pod/web -n $ns && kubectl apply -f FILE'
 
 - name: a command that crun does not find
   steps:
@@ -208,7 +208,7 @@
     - container: [pod/web, {state: {waiting: {reason: CreateContainerError, message: 'executable file `serve` not found in $PATH: No such file or directory'}}}]
   ask: pod/web
   cause: 'Container app of pod web cannot start: its command serve is not in image app:1.'
-  remedy: 'change command in the manifest, then: kubectl replace --force -f FILE'
+  remedy: 'change command in the manifest, then: kubectl delete pod/web -n $ns && kubectl apply -f FILE'
 
 - name: no command at all
   steps:
@@ -216,7 +216,7 @@
     - container: [pod/web, {state: {waiting: {reason: CreateContainerError, message: 'failed to generate spec: no command specified'}}}]
   ask: pod/web
   cause: 'Container app of pod web cannot start: neither it nor its image has a command.'
-  remedy: 'change command in the manifest, then: kubectl replace --force -f FILE'
+  remedy: 'change command in the manifest, then: kubectl delete pod/web -n $ns && kubectl apply -f FILE'
 
 - name: a tag that is not there
   steps:
@@ -379,7 +379,7 @@
     - container: [pod/web, {state: {waiting: {reason: CreateContainerConfigError, message: 'container has runAsNonRoot and image will run as root'}}}]
   ask: pod/web
   cause: 'Container app of pod web cannot start: it has runAsNonRoot, and image app:1 would run as root.'
-  remedy: 'change securityContext.runAsUser in the manifest, then: kubectl replace --force -f FILE'
+  remedy: 'change securityContext.runAsUser in the manifest, then: kubectl delete pod/web -n $ns && kubectl apply -f FILE'
 
 - name: runAsNonRoot with a user by name
   steps:
@@ -387,7 +387,7 @@
     - container: [pod/web, {state: {waiting: {reason: CreateContainerConfigError, message: 'container has runAsNonRoot and image has non-numeric user (app), cannot verify user is non-root'}}}]
   ask: pod/web
   cause: 'Container app of pod web cannot start: it has runAsNonRoot, and image app:1 names its user without a number.'
-  remedy: 'change securityContext.runAsUser in the manifest, then: kubectl replace --force -f FILE'
+  remedy: 'change securityContext.runAsUser in the manifest, then: kubectl delete pod/web -n $ns && kubectl apply -f FILE'
 
 - name: a postStart hook that fails
   steps:
@@ -395,7 +395,7 @@
     - container: [pod/web, {state: {waiting: {reason: PostStartHookError, message: 'exited with 1'}}}]
   ask: pod/web
   cause: 'Container app of pod web is stopped because its postStart hook fails: exited with 1.'
-  remedy: 'change lifecycle.postStart in the manifest, then: kubectl replace --force -f FILE'
+  remedy: 'change lifecycle.postStart in the manifest, then: kubectl delete pod/web -n $ns && kubectl apply -f FILE'
 
 - name: a reason that is not known
   steps:
@@ -521,7 +521,7 @@
     - event: [pod/web, Unhealthy, "Readiness probe failed: HTTP probe failed with statuscode: 404"]
   ask: pod/web
   cause: 'Container app of pod web is not ready: its readiness probe of /ready on port 8080 fails: HTTP probe failed with statuscode: 404.'
-  remedy: 'change readinessProbe in the manifest, then: kubectl replace --force -f FILE'
+  remedy: 'change readinessProbe in the manifest, then: kubectl delete pod/web -n $ns && kubectl apply -f FILE'
 
 - name: a readiness probe at a wrong port
   steps:
@@ -530,7 +530,7 @@
     - event: [pod/web, Unhealthy, "Readiness probe failed: connect: connection refused"]
   ask: pod/web
   cause: 'Container app of pod web is not ready: its readiness probe of port 81 fails: connect: connection refused.'
-  remedy: 'change readinessProbe in the manifest, then: kubectl replace --force -f FILE'
+  remedy: 'change readinessProbe in the manifest, then: kubectl delete pod/web -n $ns && kubectl apply -f FILE'
 
 - name: an application that says that it is not ready
   steps:
@@ -649,7 +649,7 @@
     - container: [pod/web, {<<: *backing-off, init: true, lastState: {terminated: {exitCode: 0}}}]
   ask: pod/web
   cause: 'Init container proxy of pod web ends without an error and is started again and again: its command has to keep running.'
-  remedy: 'change command in the manifest, then: kubectl replace --force -f FILE'
+  remedy: 'change command in the manifest, then: kubectl delete pod/web -n $ns && kubectl apply -f FILE'
 
 - name: an image with a digest is loaded by its tag
   steps:
@@ -658,3 +658,11 @@
   ask: pod/web
   cause: '*the node cannot reach the registry.'
   remedy: 'navarch image load app:1  # *without its digest'
+
+- name: a pod that has ended does not start with another image
+  steps:
+    - make: [pod/web, {pod: {nodeName: by-hand, restartPolicy: Never}}]
+    - container: [pod/web, {phase: Failed, state: {terminated: {exitCode: 255, message: "exec /app: exec format error"}}}]
+  ask: pod/web
+  cause: "*is not built for the node's architecture."
+  remedy: 'change the image in the manifest, then: kubectl delete pod/web -n $ns && kubectl apply -f FILE'

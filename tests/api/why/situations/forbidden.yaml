@@ -17,7 +17,7 @@
 - {name: the name of the new role is taken, steps: [role: [Role/u$ns-list-pods, {resources: [secrets]}]], ask: *list, cause: "*", remedy: kubectl create role u$ns-list-pods-2 *}
 - {name: a ServiceAccount, ask: *robot, mends: true, cause: ServiceAccount $ns/robot may not*, remedy: "*--serviceaccount=$ns:robot"}
 - {name: a user whose name is not safe in a shell, ask: "forbidden list pods --as 'a; touch b'", mends: true, cause: "*", remedy: "*'--user=a; touch b'"}
-- {name: a binding in another namespace, steps: [*other, binding: [RoleBinding/read, ClusterRole/view, {}, $ns-b]], ask: *list, mends: true, cause: "*RoleBinding read allows it only in namespace $ns-b.", remedy: "*-n $ns --clusterrole=view*"}
+- {name: a binding in another namespace, steps: [*other, binding: [RoleBinding/read, ClusterRole/view, {}, $ns-b]], ask: *list, mends: true, cause: "*RoleBinding read allows it only in namespace $ns-b.", remedy: kubectl create role u$ns-list-pods *}
 - {name: a Role in another namespace, steps: [*other, role: [Role/reader, {}, $ns-b], binding: [RoleBinding/read, Role/reader, {}, $ns-b]], ask: *list, cause: "*only in namespace $ns-b.", remedy: kubectl create role *}
 - {name: all namespaces, steps: [*reader, *bound], ask: forbidden list pods -A --as u$ns, mends: true, cause: "*this takes a ClusterRoleBinding.", remedy: kubectl create clusterrole *clusterrolebinding*}
 - {name: nodes are in no namespace, steps: [binding: [RoleBinding/all, ClusterRole/cluster-admin]], ask: forbidden list nodes --as u$ns, cause: "*nodes in the whole cluster*takes a ClusterRoleBinding.", remedy: kubectl create clusterrole *}
@@ -27,6 +27,7 @@
 - {name: a Role was meant, steps: [*reader, binding: [RoleBinding/read, ClusterRole/reader]], ask: *list, cause: "*there is Role reader.", remedy: "*--role=reader*"}
 - {name: a User where a ServiceAccount was meant, steps: [*reader, binding: [RoleBinding/read, Role/reader, {name: robot}]], ask: *robot, mends: true, cause: "*is for the User robot.", remedy: "*"}
 - {name: the ServiceAccount of another namespace, steps: [*reader, binding: [RoleBinding/read, Role/reader, {kind: ServiceAccount, name: robot, namespace: default}]], ask: *robot, cause: "*robot of namespace default.", remedy: "*"}
+- {name: a namesake's wide role is not given, steps: [binding: [RoleBinding/all, ClusterRole/cluster-admin, {kind: ServiceAccount, name: robot, namespace: default}]], ask: *robot, cause: "*robot of namespace default.", remedy: "*-list-pods --serviceaccount*", hides: [--clusterrole=cluster-admin]}
 - {name: a name in capitals, steps: [*reader, binding: [RoleBinding/read, Role/reader, {name: U$ns}]], ask: *list, cause: "*is for the User U$ns.", remedy: "*"}
 - {name: a User where a Group was meant, steps: [*reader, binding: [RoleBinding/read, Role/reader, {name: dev}]], ask: forbidden list pods --as u$ns --as-group dev, cause: "*and not for the Group.", remedy: "*"}
 - {name: the wrong API group, steps: [role: [Role/reader, {resources: [deployments]}], *bound], ask: forbidden list deploy --as u$ns, mends: true, cause: '*Role reader has deployments in the API group "", and they are in "apps".', remedy: "*"}

@@ -63,3 +63,6 @@
 - {name: another listener does not concern a route, steps: [*web, *svc, gateway: [door, {listeners: [{}, *https]}], route: [HTTPRoute/shop, {parentRefs: [{name: door, sectionName: http}]}]], ask: httproute/shop}
 - {name: another controller refuses a route, steps: [*web, *svc, *foreign, gateway: [door, {gatewayClassName: $ns}], *shop, status: [httproute/shop, {parents: [{parentRef: {name: door}, controllerName: example.com/mesh, conditions: [{<<: *said, type: Accepted, message: not today}]}]}]],
    ask: httproute/shop, cause: "*says of HTTPRoute shop: not today.", remedy: "*"}
+- two: &two {gateway: [door, {listeners: [{}, {name: staff, port: 8000}]}]}
+- {name: a route with an unknown listener is not put on all, steps: [*web, *svc, *two, route: [HTTPRoute/shop, {parentRefs: [{name: door, sectionName: inner}]}]], ask: httproute/shop, cause: "*has only http, staff.", remedy: kubectl edit httproute*}
+- {name: a route with an unknown port is not put on all, steps: [*web, *svc, *two, route: [HTTPRoute/shop, {parentRefs: [{name: door, port: 8001}]}]], ask: httproute/shop, cause: "*only on 80, 8000.", remedy: kubectl edit httproute*}

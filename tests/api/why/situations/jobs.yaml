@@ -28,7 +28,7 @@
     - make: [job/web, {pod: {hostPID: true}}]
   ask: job/web
   cause: 'Job web cannot make its pods: namespace $ns enforces PodSecurity baseline:latest, which forbids host namespaces (hostPID=true).'
-  remedy: 'change the manifest, then: kubectl replace --force -f FILE  # securityContext'
+  remedy: 'change the template in the manifest, then: kubectl delete job/web -n $ns && kubectl apply -f FILE  # securityContext'
 
 - name: a Job that is complete
   steps:
@@ -91,7 +91,7 @@
     - make: [job/web, {hollow: {run-seconds: 1000}, spec: {activeDeadlineSeconds: 0}}]
   ask: job/web
   cause: 'Job web has failed: it was not done within its activeDeadlineSeconds of 0.'
-  remedy: 'raise activeDeadlineSeconds in the manifest, then: kubectl replace --force -f FILE'
+  remedy: 'raise activeDeadlineSeconds in the manifest, then: kubectl delete job/web -n $ns && kubectl apply -f FILE'
 
 - name: a Job without its image
   steps:
@@ -99,7 +99,7 @@
     - container: [pod/web-*, {state: {waiting: {reason: ErrImagePull, message: not found}}}]
   ask: job/web
   cause: 'Container app of pod web-* cannot pull image app:1: the registry has no such name or tag.'
-  remedy: 'change the image in the manifest, then: kubectl replace --force -f FILE'
+  remedy: 'change the image in the manifest, then: kubectl delete job/web -n $ns && kubectl apply -f FILE'
 
 - name: a Job that fits nowhere
   steps:
@@ -207,3 +207,12 @@
   ask: cronjob/web
   cause: 'CronJob web cannot make its Job: the store is full.'
   remedy: kubectl describe cronjob/web -n $ns
+
+- name: a Job of a CronJob is changed there
+  steps:
+    - make: [cronjob/nightly, {pod: {nodeName: by-hand}}]
+    - run: kubectl create job web --from=cronjob/nightly -n $ns
+    - container: [pod/web-*, {state: {waiting: {reason: ErrImagePull, message: not found}}}]
+  ask: job/web
+  cause: '*cannot pull image app:1*'
+  remedy: change the image in CronJob nightly, which makes this Job

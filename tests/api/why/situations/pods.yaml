@@ -333,3 +333,26 @@
   result: waiting
   cause: Node n-$ns is cordoned, so it gets no new pods.
   remedy: kubectl uncordon n-$ns
+
+- name: cpu without its unit
+  steps:
+    - make: [deployment/web, {container: {resources: {requests: {cpu: "500"}}}}]
+  ask: deployment/web
+  cause: 'No node takes pod web-*; it requests 500 whole CPUs, where 500m was probably meant.'
+  remedy: 'kubectl edit deployment/web -n $ns  # cpu to 500m'
+
+- name: a node's label in other capitals
+  steps:
+    - make: [deployment/web, {pod: {nodeSelector: {kubernetes.io/os: Linux}}}]
+  ask: deployment/web
+  cause: 'No node takes pod web-*; it asks for kubernetes.io/os=Linux, and a node has kubernetes.io/os=linux.'
+  remedy: 'kubectl edit deployment/web -n $ns  # nodeSelector'
+
+- name: a typo in the name of a claim
+  steps:
+    - claim: data
+    - make: [pod/web, {pod: {volumes: [{name: v, persistentVolumeClaim: {claimName: date}}]}}]
+  ask: pod/web
+  cause: '*there is no claim date in namespace $ns.'
+  remedy: '*'
+  finds: ['did you mean claim data?']

@@ -208,3 +208,13 @@
   ask: pdb/web
   cause: Budgets all and web have the same pods, and a pod with two cannot be evicted.
   remedy: kubectl delete poddisruptionbudget/web -n $ns
+
+- name: a budget that wants all pods, which have no controller
+  steps:
+    - make: pod/web
+    - apply: {<<: *budget, spec: {selector: *web, minAvailable: 1}}
+  ask: pdb/web
+  cause: '*its minAvailable is 1, with 1 pod.'
+  remedy: kubectl patch poddisruptionbudget/web -n $ns -p '{"spec":{"minAvailable":0}}'
+  finds: ['careful: a pod without a controller does not come back']
+  mends: true

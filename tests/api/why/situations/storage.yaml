@@ -14,7 +14,9 @@
   driver: &driver {apply: {apiVersion: storage.k8s.io/v1, kind: CSINode, metadata: {name: by-hand}, spec: {drivers: [{name: example.com, nodeID: a}]}}}
 
 - {name: an unknown class, steps: [claim: [data, {storageClassName: gp2}], *user], ask: pvc/data, mends: true, cause: "PersistentVolumeClaim data names the StorageClass gp2, which does not exist.", remedy: "*standard*replace --force*"}
-- {name: a pod follows to the claim of an ephemeral volume, steps: [make: [pod/db, {pod: {volumes: [{name: v, ephemeral: {volumeClaimTemplate: {spec: {storageClassName: gp2, accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}}}}]}}]], ask: pod/db, cause: "PersistentVolumeClaim db-v names the StorageClass gp2, which does not exist.", remedy: "*"}
+- {name: a pod follows to the claim of an ephemeral volume, steps: [make: [pod/db, {pod: {volumes: [{name: v, ephemeral: {volumeClaimTemplate: {spec: {storageClassName: gp2, accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}}}}]}}]], ask: pod/db, cause: "PersistentVolumeClaim db-v names the StorageClass gp2, which does not exist.", remedy: "set *standard* in the volumeClaimTemplate of pod db*"}
+- {name: a claim of a StatefulSet is changed in its template, steps: [make: [statefulset/db, {spec: {volumeClaimTemplates: [{metadata: {name: v}, spec: {storageClassName: gp2, accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}}]}}]], ask: statefulset/db,
+   cause: "*v-db-0 names the StorageClass gp2*", remedy: "set *standard*volumeClaimTemplates, then: kubectl delete statefulset/db -n $ns --cascade=orphan && kubectl delete persistentvolumeclaim/v-db-0 -n $ns && kubectl apply -f FILE"}
 - {name: a pod follows to its claim, steps: [*volume, claim: [data, {size: 5Gi}], *user], ask: pod/db, mends: true, cause: No volume fits PersistentVolumeClaim data*, remedy: "*", finds: [pod db needs claim data]}
 - {name: no class and no volume, steps: [claim: [data, {storageClassName: "", size: 1Pi, volumeMode: Block}]], ask: pvc/data, cause: "*no class that would make one.", remedy: "*standard*"}
 - {name: a class that makes no volumes, steps: [storage_class: kubernetes.io/no-provisioner, *claim], ask: pvc/data, cause: "*its class $ns makes none.", remedy: "*"}
@@ -47,7 +49,7 @@
 - {name: a named volume and the default class, steps: [volume: [v$ns, {storageClassName: null}], claim: [data, {volumeName: v$ns, storageClassName: null}]], ask: pvc/data, mends: true, cause: '*which has the class "" and not "standard".', remedy: "*"}
 - {name: who may not see classes goes by events, steps: [claim: [data, {storageClassName: gp2}]], ask: pvc/data, rights: [{apiGroups: [""], resources: [persistentvolumeclaims, events], verbs: [get, list]}], cause: '*"gp2" not found.', remedy: "*"}
 - {name: a claim that has lost its volume, steps: [*volume, *claim, *bound, delete: pv/v$ns, patch: [pv/v$ns, {metadata: {finalizers: null}}]], ask: pvc/data, cause: "*lost its volume v$ns, which is gone.", remedy: "*"}
-- {name: a claim that a pod keeps, steps: [*standard, *user, *runs, *gone], ask: pvc/data, mends: gone, cause: "*stays while pod db uses it.", remedy: kubectl delete pod db -n $ns}
+- {name: a claim that a pod keeps, steps: [*standard, *user, *runs, *gone], ask: pvc/data, mends: gone, cause: "*stays while pod db uses it.", remedy: kubectl delete pod db -n $ns, finds: ["-n $ns\n  careful: the claim goes then"]}
 - {name: a claim that a finalizer keeps, steps: [*standard, patch: [pvc/data, {metadata: {finalizers: [example.com/backup]}}], *gone], ask: pvc/data, later: 60, mends: gone, cause: "*example.com/backup.", remedy: "*"}
 - {name: a volume by hand does not grow, steps: [*grows, *volume, *claim, *bound, *more], ask: pvc/data, cause: "*from 1Gi to 2Gi, but its volume was made by hand*", remedy: "*"}
 - {name: a claim waits to grow, steps: [*driver, *grows, *csi, *claim, *bound, *more], ask: pvc/data, result: waiting, cause: "*waits for its driver.", remedy: "*"}

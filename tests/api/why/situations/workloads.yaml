@@ -85,7 +85,7 @@
     - container: [pod/web-*, *no-image]
   ask: replicaset/web
   cause: 'Container app of pod web-* cannot pull image app:1: the registry has no such name or tag.'
-  remedy: 'change the image in the manifest, then: kubectl replace --force -f FILE'
+  remedy: 'change the image in the manifest, then: kubectl delete replicaset/web -n $ns && kubectl apply -f FILE'
 
 - name: a replicaset over its quota
   steps:
@@ -235,7 +235,7 @@
     - make: [deployment/web, {pod: {priorityClassName: gold}}]
   ask: deployment/web
   cause: 'Deployment web cannot make its pods: there is no PriorityClass gold.'
-  remedy: kubectl create priorityclass gold --value=1000
+  remedy: kubectl create priorityclass gold --value=1000 --preemption-policy=Never
 
 - name: a RuntimeClass that is not there
   steps:
