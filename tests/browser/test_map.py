@@ -157,6 +157,21 @@ def test_a_gateway_leads_to_its_pods_and_what_rests_or_is_over_is_no_trouble(bro
             expect(page.locator(".member")).to_contain_text(["HTTPRoute site", "Service web"])
 
 
+def test_a_remedy_that_can_do_harm_says_so(browser: Browser) -> None:
+    with Cluster(nodes=1) as cluster:
+        client = cluster.client
+        client.apply(workload("pod", "bare", {}))
+        client.wait(lambda: cluster.why("pod/bare").well, 60)
+        spec = {"minAvailable": 1, "selector": {}}
+        client.apply(
+            {"apiVersion": "policy/v1", "kind": "PodDisruptionBudget", "metadata": {"name": "all"}, "spec": spec}
+        )
+        client.wait(lambda: cluster.why("pdb/all").caution, 60)
+        with gateway_of(cluster) as gateway, viewing(browser, gateway.url) as page:
+            go(page, "/object/poddisruptionbudgets.policy/default/all")
+            expect(page.locator(".why > .remedy")).to_contain_text("Careful: a pod without a controller does not")
+
+
 SHIPS = """
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition

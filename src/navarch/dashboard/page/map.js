@@ -33,7 +33,7 @@ function useList(id, table = WITH_OWNERS.includes(id) ? "Metadata" : true) {
 
 function Trouble({ trouble: { object, name, health, state, count } }) {
   const answer = useWhy(object);
-  const { cause, remedy } = answer ?? {};
+  const { cause, remedy, caution } = answer ?? {};
   const said = cause ? afterName(cause, object) : failureOf(answer);
   return html`<li>
     <${Mark} health=${health} />
@@ -42,7 +42,7 @@ function Trouble({ trouble: { object, name, health, state, count } }) {
       <small>${object.kind}${object.metadata.namespace && ` in ${object.metadata.namespace}`}${count > 1 && `, and ${count - 1} like it`}</small>
     </div>
     <span class="state ${health}">${state}</span>
-    <div class="cause">${said && html`<p>${said}</p>`}${cause && remedy && html`<${Remedy} text=${remedy} />`}</div>
+    <div class="cause">${said && html`<p>${said}</p>`}${cause && remedy && html`<${Remedy} text=${remedy} caution=${caution} />`}</div>
   </li>`;
 }
 

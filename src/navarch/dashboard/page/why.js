@@ -21,7 +21,7 @@ function next() {
   }
 }
 
-/** Returns `{result, cause, remedy, findings}` or `{error}`, and null until there is an answer or without an object. */
+/** Returns `{result, cause, remedy, caution, findings}` or `{error}`, and null until there is an answer or without an object. */
 export function useWhy(object) {
   const { namespace, name, resourceVersion } = object?.metadata ?? {};
   const path =
@@ -50,9 +50,11 @@ export function useWhy(object) {
   return path && known.path === path ? known.answer : null;
 }
 
-/** Shows a remedy: a command where it is one, else as a sentence. */
-export const Remedy = ({ text }) =>
-  /^(kubectl|navarch) /.test(text) ? html`<${Command} text=${text} />` : html`<p class="muted remedy">${text}</p>`;
+/** Shows a remedy: a command where it is one, else as a sentence; and what harm it can do. */
+export const Remedy = ({ text, caution }) => html`
+  ${/^(kubectl|navarch) /.test(text) ? html`<${Command} text=${text} />` : html`<p class="muted remedy">${text}</p>`}
+  ${caution && html`<p class="remedy"><strong>Careful: </strong>${caution}</p>`}
+`;
 
 /** Returns a cause as it reads beside the object's name: without that name. */
 export function afterName(cause, { kind, metadata }) {
@@ -82,7 +84,7 @@ export function Why({ object, brief = false }) {
   if (brief) return html`<span class="why-brief" title=${answer.cause}>${afterName(answer.cause, object)}</span>`;
   return html`<div class="why notice ${HEALTH[answer.result] ?? "waiting"}">
     <p><strong>Why: </strong>${answer.cause}</p>
-    ${answer.remedy && html`<${Remedy} text=${answer.remedy} />`}
+    ${answer.remedy && html`<${Remedy} text=${answer.remedy} caution=${answer.caution} />`}
     <details>
       <summary>What was checked</summary>
       <ul class="findings">
