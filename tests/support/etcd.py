@@ -117,7 +117,13 @@ class Etcd:
             answered = found if all(found.values()) else {}
             return [n for n, status in answered.items() if status.get("leader") == status["header"]["member_id"]]
 
-        return (await until("etcd has a leader", leaders, seconds=90))[0]
+        try:
+            return (await until("etcd has a leader", leaders, seconds=90))[0]
+        except AssertionError as error:
+            for number, process in self.processes.items():
+                log = (self._folder / f"m{number}.log").read_text(errors="replace")
+                error.add_note(f"member {number}, exit code {process.poll()}; its log ends:\n{log[-2000:]}")
+            raise
 
 
 @asynccontextmanager
