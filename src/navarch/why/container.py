@@ -161,7 +161,9 @@ def _kept_waiting(container: Container, reason: str, message: str) -> Finding:
         return _not_pulled(container, message)
     if reason == "InvalidImageName":
         said = f"{container} cannot start: {image} is no valid name of an image"
-        return Finding("failed", said + ", since it has capital letters" * _only_capitals(image), container.set_image())
+        if _only_capitals(image):
+            said += ", since it has capital letters"
+        return Finding("failed", said, container.set_image())
     if reason == "ErrImageNeverPull" and "cannot be made" not in message:
         said = f"{container} cannot start: image {image} is not on the node, and its imagePullPolicy is Never"
         return Finding("failed", said, _load(image))

@@ -75,12 +75,8 @@ class Misfit(NamedTuple):
         steps = [free(self.volume)] if self.released else []
         steps += [anew(subject, self.spec)] if self.spec else []
         details = [*(OLD_DATA if self.released else ()), *(ANEW if self.spec else ())]
-        return Finding(
-            "failed",
-            reason,
-            ("; then " if steps and not steps[-1].startswith("kubectl") else " && ").join(steps),
-            details,
-        )
+        are_commands = all(step.startswith("kubectl") for step in steps)
+        return Finding("failed", reason, (" && " if are_commands else "; then ").join(steps), details)
 
 
 def _differences(claim: Obj, volume: Obj, *, selected: bool) -> Iterable[tuple[str, Obj]]:

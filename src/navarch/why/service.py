@@ -228,7 +228,9 @@ def listening(subject: Subject, index: int, pod: Obj, sockets: Sequence[Obj]) ->
 
 
 def _meant_port(subject: Subject, protocol: str, pod: Obj, open_ports: Sequence[int]) -> int | None:
-    """Picks an open port that the Service does not send to yet, and none for metrics. In the node's network, one that is not declared may be anybody's."""
+    """Picks an open port that the Service does not send to yet, and none for metrics.
+
+    In the node's network, one that is not declared may be anybody's."""
     taken = {target_port(pod, each) for each in subject.spec["ports"] if each["protocol"] == protocol}
     taken |= {each["containerPort"] for each in declared_ports(pod) if _is_side_port(each)}
     declared = {each["containerPort"] for each in declared_ports(pod)}
